@@ -3,6 +3,7 @@
  * workload that the system, the VM's guest program or the test bed cannot run. The probe is the
  * client that writes at a fixed rate to measure downtime. An HTTP workload replaces it.
  */
+
 import { getHeapStatistics } from "node:v8";
 import * as v from "valibot";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
@@ -15,6 +16,7 @@ import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hostedGuestOf, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
 import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { bank } from "../../harness/workload/builtin/bank.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
@@ -205,9 +207,12 @@ function problemOfPlan(name: string, { topology, checks, workload: { spec } }: P
     return [`has more than ${CONNECTIONS_MAX} connections`, "Lower clients.count or clients.idle."];
   const isOpaque = traitsOf(name).replacesProbe || hasOwnOperations(workloadOf(name));
   // The built-in checkers know which writes these scenarios may lose. Others would not.
-  if (isOpaque && (checks.includes("split-brain") || topology.dr !== undefined)) {
-    const hint = "Use reference, register or list.";
-    return ["cannot be checked across a split brain or at a recovery site", hint];
+  if (isOpaque && checks.includes("split-brain"))
+    return ["cannot be checked across a split brain", "Use reference, register or list."];
+  const showsCut = workloadOf(name) === bank || traitsOf(name).requests?.hasRead() === true;
+  if (isOpaque && topology.dr !== undefined && !showsCut) {
+    const hint = "Use reference, register, list, bank or a request file with a read.";
+    return ["cannot be checked at a recovery site", hint];
   }
   return null;
 }

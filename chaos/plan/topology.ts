@@ -41,11 +41,12 @@ function admitDr(spec: ClusterSpec): void {
   });
 }
 
-function unmetNeed({ system, vms = [], peerLoss, volumeBlocks }: ClusterSpec): string | null {
+function unmetNeed(spec: ClusterSpec): string | null {
+  const { system, vms = [], peerLoss, volumeBlocks } = spec;
   if (!hasCapability({ system }, "pair")) return "a pair at Level 2 or 3";
   if (vms.length > 1) return `a cluster with one VM, not ${vms.length}`;
   if (peerLoss === "continue") return "peerLoss: preferred, because it cannot follow a split brain";
-  const most = DR_VOLUME_BLOCKS_MAX;
+  const most = guestOf(spec).wasm === undefined ? VOLUME_BLOCKS_MAX : DR_VOLUME_BLOCKS_MAX;
   return volumeBlocks > most ? `volumeBlocks of at most ${most}` : null;
 }
 

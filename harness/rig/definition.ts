@@ -12,7 +12,7 @@ import type { RunChecker } from "../check/checker.ts";
 import type { AuditFigures } from "../check/disk/audit-event.ts";
 import type { DurabilityFigures } from "../check/durability/durability.ts";
 import type { Disruption } from "../check/events.ts";
-import type { Operation } from "../check/operations.ts";
+import type { AnyOperation, Operation } from "../check/operations.ts";
 import type { BedName } from "../record/beds.ts";
 import type {
   CheckResult,
@@ -324,8 +324,8 @@ export interface VmFindings {
   readonly selectable: Readonly<Record<string, (() => CheckResult) | undefined>>;
   /** Its other checkers. In a verdict, each precedes the shared checker that `before` names. */
   readonly checkers: readonly (RunChecker<void> & { readonly before: string })[];
-  /** The history without the writes that the system is allowed to give up. */
-  readonly surviving: readonly Operation[];
+  /** The history without the writes that the system is allowed to give up. Default: all of it. */
+  readonly surviving?: readonly AnyOperation[] | undefined;
   /** Present after a split brain that the plan allows, when each side had its own data. */
   readonly durabilityBySide?: (() => DurabilityFigures) | undefined;
   /** Its fields of the verdict, given what the durability checker found. */

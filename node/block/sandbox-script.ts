@@ -16,7 +16,7 @@
  *
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends. An isolated program's first boot
- * also reports `installing`, and each of its boots replies `flushed` to the line `flush`.
+ * also reports `installing`, and every program replies `flushed` to the line `flush`.
  */
 import {
   attachData,
@@ -176,11 +176,11 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const installed = `${VOLUME}/${INSTALLED}`;
   const program = [...as, ...plan.command];
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
-  const offerFlush = `[ -e ${installed} ] || echo installing >&4
-    mkfifo ${FLUSH_PIPE}
+  const offerFlush = `mkfifo ${FLUSH_PIPE}
     while read -r line <${FLUSH_PIPE}; do ${sync(installed)}; echo flushed >&4; done &`;
   return `${plan.isRoot ? MOUNT_LOOP : ""}
-    ${isolation === undefined ? "" : offerFlush}
+    ${isolation === undefined ? "" : `[ -e ${installed} ] || echo installing >&4`}
+    ${offerFlush}
     echo mounted >&4
     exec 4>&-
     trap ${quote(REPORT_FULL)} EXIT

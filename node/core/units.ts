@@ -22,8 +22,11 @@ export const SMALL_BLOCKS_MAX = 262_144;
 export const VOLUME_BLOCKS_MAX = 16 * SMALL_BLOCKS_MAX + BLOCKS_PER_EXTENT;
 /** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
 export const VOLUMES_MAX = 32;
-/** The most extents in all volumes of a VM. A handshake carries a digest for each. */
-export const EXTENTS_MAX = VOLUME_BLOCKS_MAX / BLOCKS_PER_EXTENT;
+/**
+ * The most extents in all volumes of a VM: 33 GiB, for the largest volume and its journal at a
+ * recovery site. A handshake carries a digest for each.
+ */
+export const EXTENTS_MAX = (33 * SMALL_BLOCKS_MAX) / BLOCKS_PER_EXTENT;
 
 /** The checksum of an all-zero block (block-sum.ts), and therefore of an unwritten one. */
 export const ZERO_BLOCK_SUM = 0x82c9_cbd2;

@@ -3,6 +3,7 @@
  * core sees is a replica (node/checkpoint), which needs no thread. On the active host, QEMU runs
  * ahead of it. On the standby, a QEMU waits so that a takeover need not start one.
  */
+
 import { Feeder, type FeederOptions } from "../checkpoint/feeder.ts";
 import type { Checkpoint } from "../checkpoint/pieces.ts";
 import { Replica } from "../checkpoint/replica.ts";
@@ -10,7 +11,6 @@ import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry } from "../core/machine/entry.ts";
 import { CHECKPOINT_TRAITS } from "../core/machine/traits.ts";
-import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
 import type { HostVolumes } from "../native/host-volumes.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
@@ -18,7 +18,7 @@ import type { Report } from "../qemu/meter.ts";
 import { QemuProcess } from "../qemu/qemu-process.ts";
 import { Runner } from "../qemu/runner.ts";
 import { pagesFor } from "../qemu/saved-state.ts";
-import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
+import type { MachineClient, MachineClientOptions, ObservedHost } from "./machine-client.ts";
 
 interface Options extends Omit<MachineClientOptions, "wasm">, Pick<FeederOptions, "inject"> {
   readonly openVolume: HostVolumes["open"];
@@ -77,7 +77,7 @@ export class CheckpointClient implements MachineClient {
     );
   }
 
-  observe(host: HostPeek, now: Instant): void {
+  observe(host: ObservedHost, now: Instant): void {
     if (this.#running === null) return;
     this.#running.feeder.isHeld = this.#isHeld;
     this.#running.feeder.observe(host, now);
@@ -158,7 +158,7 @@ export class CheckpointClient implements MachineClient {
     });
   }
 
-  #keepSpare(host: HostPeek): void {
+  #keepSpare(host: ObservedHost): void {
     if (this.#running !== null && host.lockstep?.role === "standby")
       this.#spare ??= new QemuProcess(this.#file, true);
   }

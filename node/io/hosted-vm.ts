@@ -6,9 +6,10 @@
  */
 
 import type { Reservations } from "../core/admission/reservations.ts";
+import { GUEST_VOLUME } from "../core/dr/copy.ts";
 import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
-import { HostVolumes } from "../native/host-volumes.ts";
+import { contentsOfDisk, HostVolumes } from "../native/host-volumes.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
 import { recordCleanStop, wasStoppedCleanly } from "./clean-stop.ts";
 import type { FileDevice } from "./file-device.ts";
@@ -50,17 +51,17 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const owner = { cluster: file.cluster, host: file.host, vm, volumes };
   const disk = await openHostDisk(device, owner, (page) => wasStoppedCleanly(diskFile, page));
   const dispatch: HostDriver["dispatch"] = (input) => driver.dispatch(input);
-  const reads: HostVolumes = new HostVolumes({
+  const reads: HostVolumes = new HostVolumes(
     dispatch,
-    sumsOf: disk.sumsOf,
-    isDetached: () => core.peek().isDetached,
-  });
+    contentsOfDisk(disk.sumsOf, () => core.peek().isDetached),
+  );
+  const checksums = (): ArrayLike<number> => core.peek().guestChecksumsOf(GUEST_VOLUME);
   const built = createMachine({
     spec: { guest, memoryPages, volumes, isEachSummed: vmFile.release === "compared" },
     native: vmFile.native,
     dispatch,
     fatal,
-    devices: devicesOf(vm, reads, options),
+    devices: { ...devicesOf(vm, reads, options), siteChecksums: file.dr && checksums },
   });
   const { machine } = built;
   const config = { ...configOf(vmFile, file, built), reservations: options.reservations };
@@ -84,7 +85,11 @@ function devicesOf(vm: string, reads: HostVolumes, options: HostingOptions): Mac
   return {
     openVolume: (vmBoot, volume) => reads.open(vmBoot, volume),
     openRoute(guest) {
-      const leases = new RouteLeases(options, options.hardware.clock, guest);
+      const leases = new RouteLeases(
+        { ...options, ...options.file },
+        options.hardware.clock,
+        guest,
+      );
       leases.dial();
       return leases;
     },

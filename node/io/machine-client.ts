@@ -11,6 +11,7 @@ import type { Worker } from "node:worker_threads";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant, unreachable } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineResult, RestoredMachine } from "../core/machine/entry.ts";
+import type { HostView } from "../core/machine/host-view.ts";
 import { type MachineTraits, MODULE_TRAITS } from "../core/machine/traits.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
@@ -41,6 +42,8 @@ export interface MachineClientOptions extends Omit<WorkerInput, "gate"> {
   /** The guest cannot run at all. */
   readonly fatal: (error: EndProcess) => void;
 }
+
+export type ObservedHost = HostView & Pick<HostPeek, "follower" | "lockstep" | "lastEntry">;
 
 export interface MachineClient {
   readonly traits: MachineTraits;
@@ -76,7 +79,7 @@ export interface MachineClient {
   /** Ends every thread. */
   close(): void;
   /** For a guest that also executes between runs: the host's state after each of its steps. */
-  observe?(host: HostPeek, now: Instant): void;
+  observe?(host: ObservedHost, now: Instant): void;
   /** While held, such a guest is stopped and its disk does not change. */
   setHeld?(isHeld: boolean): void;
   /** Writes back the guest's page cache, if it has one. */

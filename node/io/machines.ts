@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { invariant } from "../core/invariant.ts";
+
 import type { MachineBuild, MachineSpec } from "../core/machine/entry.ts";
 import type { HostVolumes } from "../native/host-volumes.ts";
 import type { NativeHost } from "../native/native-machine.ts";
@@ -28,8 +28,7 @@ export interface MachineWiring {
   readonly native?: NativeFile | undefined;
   readonly dispatch: (event: MachineEvent) => void;
   readonly fatal: MachineClientOptions["fatal"];
-  /** Absent on a host that can neither serve reads nor lease a route. */
-  readonly devices?: MachineDevices;
+  readonly devices: MachineDevices;
 }
 
 export interface MachineDevices {
@@ -37,6 +36,8 @@ export interface MachineDevices {
   /** @param guest where the guest listens */
   readonly openRoute: (guest: Endpoint) => Pick<RouteLeases, "grant" | "revoke">;
   readonly report: NativeHost["report"];
+  /** The checksums of the guest's volume. Set if the VM has a recovery site. */
+  readonly siteChecksums?: (() => ArrayLike<number>) | undefined;
 }
 
 export interface BuiltMachine {
@@ -67,7 +68,7 @@ export function createMachine({
     const build = { guest: hashOf(wasm), engine: `V8 ${process.versions.v8}` };
     return { machine: createMachineClient({ ...callbacks, wasm }), build };
   }
-  invariant(devices !== undefined, "the host of a program offers it a volume and a route");
+
   const { checkpoints, imageBytes } = native;
   if (checkpoints !== undefined && imageBytes !== undefined) {
     const machine = new CheckpointClient(

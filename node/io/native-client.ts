@@ -9,23 +9,27 @@
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry } from "../core/machine/entry.ts";
+import type { HostView } from "../core/machine/host-view.ts";
 import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
-import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
 import type { HostVolumes } from "../native/host-volumes.ts";
 import { type NativeHost, NativeMachine } from "../native/native-machine.ts";
+import type { Program } from "../native/program.ts";
+import { SiteMachine, type SiteOptions } from "../native/site-machine.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
 import type { RouteLeases } from "./route-leases.ts";
 
 interface Options extends NativeHost, Pick<MachineClientOptions, "spec" | "ready" | "result"> {
   readonly openVolume: HostVolumes["open"];
+  /** Set if the VM has a recovery site. */
+  readonly siteChecksums?: SiteOptions["checksums"] | undefined;
   readonly grantRoute: RouteLeases["grant"];
 }
 
 interface Running {
   readonly vmBoot: VmBoot;
-  readonly machine: NativeMachine;
+  readonly machine: Program;
   readonly timer: NodeJS.Timeout;
   isPaused: boolean;
   /** A run that arrived during a pause. */
@@ -58,16 +62,30 @@ export class NativeClient implements MachineClient {
 
   start(vmBoot: VmBoot, _blocks: readonly BootBlock[], delay: Milliseconds): void {
     this.stop();
-    const [shape] = this.#options.spec.volumes;
-    invariant(shape !== undefined, "a VM has a volume");
-    const stored = this.#options.openVolume(vmBoot, shape.id);
-    const machine = new NativeMachine(this.#file, shape, stored, this.#options);
+    const machine = this.#create(vmBoot);
     const timer = setTimeout(() => {
       this.#options.ready(vmBoot);
       // The previous program may still hold the port.
       void this.#stopped.then(() => machine.start());
     }, delay);
     this.#running = { vmBoot, machine, timer, isPaused: false, waiting: null };
+  }
+
+  #create(vmBoot: VmBoot): Program {
+    const options = this.#options;
+    const { spec, openVolume, siteChecksums: checksums } = options;
+    const [shape] = spec.volumes;
+    invariant(shape !== undefined, "a VM has a volume");
+    const createGuest = (): NativeMachine =>
+      new NativeMachine(this.#file, shape, openVolume(vmBoot, shape.id), options);
+    if (checksums === undefined) return createGuest();
+    return new SiteMachine({
+      ...options,
+      guestBlocks: shape.blocks,
+      openVolume: (volume) => openVolume(vmBoot, volume),
+      checksums,
+      createGuest,
+    });
   }
 
   run(vmBoot: VmBoot, entries: readonly Entry[]): void {
@@ -77,7 +95,7 @@ export class NativeClient implements MachineClient {
     if (!running.isPaused) this.#options.result(vmBoot, running.machine.run(entries));
   }
 
-  observe(host: HostPeek, now: Instant): void {
+  observe(host: HostView, now: Instant): void {
     const running = this.#running;
     if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) {
       this.#options.revokeRoute();
@@ -86,7 +104,7 @@ export class NativeClient implements MachineClient {
     const mayRun = !running.isPaused && !this.#isHeld && host.mayAcceptInput(now);
     if (mayRun && running.machine.isServing) this.#options.grantRoute(host, now);
     else this.#options.revokeRoute();
-    running.machine.volume.settle(host.completed);
+    running.machine.settle(host.completed);
     running.machine.setFrozen(!mayRun);
   }
 

@@ -4,11 +4,10 @@
  * (the core), and performs the resulting effects on links, disks and VMs.
  */
 import { randomBytes } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
 import type { VmId } from "../core/identity.ts";
-import { invariant } from "../core/invariant.ts";
 import {
   type DiskRequest,
-  type MachineRequest,
   type PoolCore,
   type PoolEffect,
   type PoolEvent,
@@ -23,18 +22,37 @@ import { encodeToSwitch } from "../wire/switch.ts";
 import { monotonicMs } from "./clock.ts";
 import { openFileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
-import type { MachineClient } from "./machine-client.ts";
-import { createMachine } from "./machines.ts";
 import { PoolLinks } from "./pool-links.ts";
+import { PoolVm } from "./pool-vm.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 
 const ID_BYTES = 16;
+/** A storage that is down never completes the writes. */
+const DRAIN_MS_MAX = 2_000;
 
 /** Returns once the disks are open and the addresses are bound. */
 export async function runPoolProcess(options: RoleOptions<PoolFile>): Promise<RunningRole> {
-  await new PoolDriver(options).start();
-  // There is no second copy to compare, so nothing has to be drained for an audit.
-  return { status: () => ({ marks: options.reporter.marks() }) };
+  const driver = new PoolDriver(options);
+  await driver.start();
+  const vms = [...driver.vms.values()];
+  return {
+    status: () => ({ marks: options.reporter.marks() }),
+    quiesce: (done) => void hold(vms).then(() => done({})),
+    release() {
+      for (const { machine } of vms) machine?.setHeld?.(false);
+    },
+    machine: (name) => (name === undefined ? vms[0] : driver.vms.get(name))?.machine,
+  };
+}
+
+/** Stops native guests for a check of their file system. No other guest's disk is audited. */
+async function hold(vms: readonly PoolVm[]): Promise<void> {
+  const held = vms.filter(({ machine }) => machine?.setHeld !== undefined);
+  if (held.length === 0) return;
+  for (const { machine } of held) machine?.setHeld?.(true);
+  const deadline = monotonicMs() + DRAIN_MS_MAX;
+  do await setTimeout(POOL_TICK);
+  while (held.some((vm) => vm.hasPendingWrites) && monotonicMs() < deadline);
 }
 
 class PoolDriver {
@@ -42,8 +60,8 @@ class PoolDriver {
   readonly #core: PoolCore;
   readonly #links: PoolLinks;
   readonly #disks = new Map<VmId, HostDisk>();
-  /** A thread exists only while its VM runs here, since most hosts never run most VMs. */
-  readonly #machines = new Map<VmId, MachineClient>();
+  /** Empty on the storage. */
+  readonly vms = new Map<VmId, PoolVm>();
   /** The event being handled, then those that its effects raised. */
   readonly #queue: PoolEvent[] = [];
 
@@ -51,8 +69,18 @@ class PoolDriver {
     const { name, pool } = options.file;
     const drawId = (): string => randomBytes(ID_BYTES).toString("hex");
     this.#options = options;
-    this.#core = name === STORAGE ? new Storage(pool) : new PoolHost(name, pool, drawId);
-    this.#links = new PoolLinks({ ...options, dispatch: (event) => this.#dispatch(event) });
+    const dispatch = (event: PoolEvent): void => this.#dispatch(event);
+    const host = name === STORAGE ? null : new PoolHost(name, pool, drawId);
+    this.#core = host ?? new Storage(pool);
+    this.#links = new PoolLinks({ ...options, dispatch });
+    if (host === null) return;
+    // A program's device calls back from inside its own methods, which a step must not reenter.
+    const later = (event: PoolEvent): void => queueMicrotask(() => dispatch(event));
+    for (const { vm } of pool.vms)
+      this.vms.set(
+        vm,
+        new PoolVm(vm, { ...options, dispatch: later, view: () => host.viewOf(vm) }),
+      );
   }
 
   async start(): Promise<void> {
@@ -71,7 +99,9 @@ class PoolDriver {
   #dispatch(event: PoolEvent): void {
     if (this.#queue.push(event) > 1) return;
     for (const next of this.#queue) {
-      const effects = this.#core.step(next, { now: monotonicMs(), wallMs: Date.now() });
+      const now = monotonicMs();
+      const effects = this.#core.step(next, { now, wallMs: Date.now() });
+      for (const vm of this.vms.values()) vm.observe(now);
       for (const effect of effects) this.#perform(effect);
     }
     this.#queue.length = 0;
@@ -91,7 +121,7 @@ class PoolDriver {
     } else if ("token" in effect) {
       this.#useDisk(effect);
     } else {
-      this.#useMachine(effect);
+      this.vms.get(effect.vm)?.perform(effect);
     }
   }
 
@@ -105,37 +135,16 @@ class PoolDriver {
       this.#disks.get(vm)?.commit(request.ops, end);
       return;
     }
+    if (request.kind === "read-blocks") {
+      this.#disks.get(vm)?.readBlocks(request.volume, request.lbas, (blocks) => {
+        if ("error" in blocks) end(blocks.error);
+        else this.#dispatch({ kind: "blocks-read", vm, token, blocks });
+      });
+      return;
+    }
     this.#disks.get(vm)?.readAll((read) => {
       if ("error" in read) end(read.error);
       else this.#dispatch({ kind: "volumes-read", vm, token, ...read });
-    });
-  }
-
-  #useMachine(request: MachineRequest): void {
-    const { vm } = request;
-    if (request.kind === "machine-run") {
-      this.#machines.get(vm)?.run(request.vmBoot, request.entries);
-      return;
-    }
-    this.#machines.get(vm)?.close();
-    this.#machines.delete(vm);
-    if (request.kind === "machine-stop") return;
-    const machine = this.#createMachine(vm);
-    this.#machines.set(vm, machine);
-    machine.start(request.vmBoot, request.blocks, request.delay);
-  }
-
-  #createMachine(vm: VmId): MachineClient {
-    const { guest, pool } = this.#options.file;
-    const memoryPages = pool.vms.find((planned) => planned.vm === vm)?.memoryPages;
-    invariant(memoryPages !== undefined, "a host starts only the VMs of its pool");
-    return createMachine({
-      spec: { guest, memoryPages, volumes: pool.volumes },
-      dispatch: (event) => {
-        if (event.kind === "machine-ready" || event.kind === "machine-result")
-          this.#dispatch({ ...event, vm });
-      },
-      fatal: this.#options.fatal,
-    }).machine;
+    }, request.only);
   }
 }

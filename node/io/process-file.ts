@@ -38,7 +38,7 @@ function checkHostFile(
     // The handshake carries a digest per extent, so with more extents it could never succeed.
     const extents = volumes.map(({ blocks }) => Math.ceil(blocks / BLOCKS_PER_EXTENT));
     if (extents.reduce((sum, count) => sum + count, 0) > EXTENTS_MAX)
-      throw badFile(file, `vms.${index}.volumes: must hold at most 16 GiB together`);
+      throw badFile(file, `vms.${index}.volumes: must hold at most 33 GiB together`);
     if (!hosts.includes(host)) throw badFile(file, `vms.${index}.hosts: must hold ${host}`);
     if (hosts[0] === hosts[1]) throw badFile(file, `vms.${index}.hosts: must differ`);
     if (!hosts.includes(preferred))

@@ -7,7 +7,7 @@
  * network card, which no link fault can delay.
  */
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
-import type { HostPeek } from "../core/pair/host/peek.ts";
+import type { HostView } from "../core/machine/host-view.ts";
 import type { Instant } from "../core/units.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";
 import { routeExpiryOf } from "../route/route-expiry.ts";
@@ -17,29 +17,36 @@ import { startDialler } from "./dialler.ts";
 import type { Link } from "./link.ts";
 import type { RoleOptions } from "./running-process.ts";
 
+interface Options extends Pick<RoleOptions<HostFile>, "self" | "reporter"> {
+  readonly switches: readonly Pick<HostFile["switches"][number], "id" | "routeLeases">[];
+  readonly timing: Pick<HostFile["timing"], "beat" | "lease" | "redial">;
+}
+
+type Clock = Pick<SkewedClock, "trueTimeOf">;
+
 export class RouteLeases {
-  readonly #options: RoleOptions<HostFile>;
-  readonly #clock: SkewedClock;
+  readonly #options: Options;
+  readonly #clock: Clock;
   readonly #guest: Endpoint;
   readonly #links = new Set<Link>();
   #lease: RouteLease | null = null;
 
-  constructor(options: RoleOptions<HostFile>, clock: SkewedClock, guest: Endpoint) {
+  constructor(options: Options, clock: Clock, guest: Endpoint) {
     this.#options = options;
     this.#clock = clock;
     this.#guest = guest;
   }
 
   dial(): void {
-    const { file, self, reporter } = this.#options;
-    for (const { id, routeLeases } of file.switches) {
+    const { switches, timing, self, reporter } = this.#options;
+    for (const { id, routeLeases } of switches) {
       if (routeLeases === undefined) continue;
       startDialler({
         endpoint: routeLeases,
         self,
         peer: { role: "switch", name: id, path: null },
         frameBytesMax: FRAME_BYTES_MAX,
-        redialMs: file.timing.redial,
+        redialMs: timing.redial,
         connected: (openLink) => {
           const link = openLink({
             message: () => undefined,
@@ -54,10 +61,10 @@ export class RouteLeases {
   }
 
   /** Opens or renews the route. The caller has checked that the host may serve at `now`. */
-  grant(host: HostPeek, now: Instant): void {
+  grant(host: HostView, now: Instant): void {
     const { vmBoot, servingGen: gen } = host;
     if (vmBoot === null || gen === null) return;
-    const expiry = routeExpiryOf(host, now, this.#options.file.timing);
+    const expiry = routeExpiryOf(host, now, this.#options.timing);
     const untilUs = Math.floor(this.#clock.trueTimeOf(expiry) * 1_000);
     const last = this.#lease;
     if (last?.untilUs === untilUs && last.gen === gen && last.vmBoot === vmBoot) return;

@@ -6,12 +6,14 @@
  * which the host calls only while it may serve. Clients do not pass through this class. They are
  * forwarded straight to the program while the host holds its lease (node/route).
  */
+
 import type { Server } from "node:net";
 import { startEmulator } from "../block/emulator.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
+import { NO_TRAFFIC, type Program } from "./program.ts";
 import { ProgramLog } from "./program-log.ts";
 import { claimPort, untilReachable, untilReady, whyImageIsLate } from "./readiness.ts";
 import { type Claim, MirroredVolume, ownerOf, type StoredVolume } from "./volume.ts";
@@ -28,7 +30,7 @@ export interface NativeHost {
 const IO_PERIOD_MS = 250;
 const MIB = 1_024 * 1_024;
 
-export class NativeMachine {
+export class NativeMachine implements Program {
   readonly volume: MirroredVolume;
   readonly #file: NativeFile;
   readonly #host: NativeHost;
@@ -36,6 +38,7 @@ export class NativeMachine {
   readonly #ending = new AbortController();
   #sandbox: Sandbox | null = null;
   #timer: NodeJS.Timeout | undefined;
+  #endIoPeriod: (() => void) | undefined;
   #isStarting = true;
   /** An image's operating system answers on the network. */
   #hasBooted = false;
@@ -179,15 +182,15 @@ export class NativeMachine {
       exec,
       writes,
       flushes: volume.flushes,
-      outputs: [],
-      receives: [],
-      ended: [],
-      timerAt: null,
+      ...NO_TRAFFIC,
       trap: this.#failure === null ? null : { at: exec, why: this.#failure },
-      chains: [],
-      pages: [],
+
       isStarting: this.#isStarting,
     };
+  }
+
+  settle(completed: number): void {
+    this.volume.settle(completed);
   }
 
   wake(): void {
@@ -203,10 +206,14 @@ export class NativeMachine {
     if (!isFrozen) this.wake();
   }
 
-  /** Writes back the page cache of an isolated program that serves. */
+  /** Writes back the page cache of a program that serves. That of a VM image is out of reach. */
   flush(done: () => void): void {
-    const canFlush = this.isServing && this.#file.isolation !== undefined;
-    if (canFlush && this.#sandbox?.flush !== undefined) this.#sandbox.flush(done);
+    const flushed = (): void => {
+      // The program may be stopped next, before the period ends.
+      this.#endIoPeriod?.();
+      done();
+    };
+    if (this.isServing && this.#sandbox?.flush !== undefined) this.#sandbox.flush(flushed);
     else done();
   }
 
@@ -241,6 +248,8 @@ export class NativeMachine {
     const { flushes, written } = this.volume;
     const from = performance.now();
     const report = (): void => {
+      clearTimeout(this.#timer);
+      if (this.#ending.signal.aborted) return;
       this.#host.report("guest-io", {
         spanUs: Math.round((performance.now() - from) * 1_000),
         flushes: this.volume.flushes - flushes,
@@ -248,6 +257,7 @@ export class NativeMachine {
       });
       this.#reportIo(since);
     };
+    this.#endIoPeriod = report;
     this.#timer = setTimeout(report, Math.max(IO_PERIOD_MS, (from - since) / 20));
   }
 

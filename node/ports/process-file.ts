@@ -219,11 +219,12 @@ const pool = v.object({
   volumes: vm.entries.volumes,
   timeout: v.pipe(span, v.minValue(1)),
   bootDelay: span,
+  readsDisk: v.optional(v.boolean()),
 });
 
 /** One end of a link. Channel `lan` leads to a switch. */
 const poolLink = v.pipe(
-  v.object({ ...trunk.entries, channel: name }),
+  v.object({ ...trunk.entries, channel: name, routeLeases: v.optional(endpoint) }),
   v.check((end) => isOneEnd(end), ONE_END),
 );
 
@@ -292,6 +293,8 @@ export const FileSchema = v.variant("role", [
     name,
     pool,
     guest: path,
+    /** If present, `guest` is not read. */
+    native: v.optional(native),
     /** Empty on a host. */
     disks: v.array(v.object({ vm: name, file: path })),
     destageSeed: count,

@@ -20,6 +20,7 @@ import {
   flag,
   listOf,
   name,
+  orAbsent,
   orNull,
   positive,
   randomId,
@@ -57,7 +58,8 @@ const poolMessage: Check<PoolMessage> = variants<PoolMessage>({
   },
   read: { ...access, from: count },
   write: { ...access, blocks: blockList },
-  done: { ...access, blocks: blockList },
+  fetch: { ...access, volume: uint16, first: uint32, count: positive },
+  done: { ...access, blocks: blockList, isEmpty: orAbsent(flag) },
 });
 
 export function encodePoolMessage(message: PoolMessage): Uint8Array {

@@ -20,6 +20,8 @@ export interface Sample extends Readonly<Record<Measure, number | null>> {
   readonly seed: number;
   readonly verdict: Verdict;
   readonly neverRecovered: boolean;
+  /** The most blocks in which the copies differed. Absent for a system without a mirror. */
+  readonly peakBlocks?: number;
   readonly isOverloaded: boolean;
   /** The checks that did not pass, failures first. */
   readonly problems: readonly string[];
@@ -52,7 +54,7 @@ export interface SystemComparison {
 }
 
 export const LEGEND =
-  "Median (lowest to highest) of n runs, taken in turns. Write latency is from before the fault.";
+  "Median (lowest to highest) of n runs, taken in turns. Write latency is from before the fault. Divergence is the highest peak.";
 
 /** A run gives no figures if its fault had no effect, or its traffic bypassed the fault proxies. */
 export function sampleOf(run: VerdictDocument, record: string): Sample {
@@ -69,6 +71,7 @@ export function sampleOf(run: VerdictDocument, record: string): Sample {
     neverRecovered: downtime === Infinity,
     lostWrites: isValid ? figures.lostWrites : null,
     writeP50Ms: isValid ? figures.writeP50Ms : null,
+    ...(isValid && figures.peakBlocks !== null && { peakBlocks: figures.peakBlocks }),
     isOverloaded: hasCaveat(figures, "overloaded machine"),
     problems: figures.reasons,
     record,
@@ -111,9 +114,17 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
       const count = values.length < system.samples.length ? ` n=${values.length}` : "";
       return figure(median(values), key) + spread + count;
     });
-    return [labelOf(system), String(system.samples.length), ...cells];
+    return [labelOf(system), String(system.samples.length), ...cells, peakOf(system)];
   });
-  return [["System", "n", ...MEASURES.map(({ title }) => title)], ...rows];
+  const table = [["System", "n", ...MEASURES.map(({ title }) => title), "Diverged"], ...rows];
+  return systems.some((system) => peakOf(system) !== "-")
+    ? table
+    : table.map((row) => row.slice(0, -1));
+}
+
+function peakOf({ samples }: ComparedSystem): string {
+  const peaks = samples.flatMap(({ peakBlocks }) => peakBlocks ?? []);
+  return peaks.length === 0 ? "-" : counted(Math.max(...peaks), "block");
 }
 
 /** Each system's version and settings, then each note once with the systems that it concerns. */

@@ -6,7 +6,7 @@ import {
   type Violation,
 } from "../../harness/check/linearizability/linearizability.ts";
 import { shortened } from "../../harness/check/linearizability/reasons.ts";
-import { type Operation, operationsOf } from "../../harness/check/operations.ts";
+import { isKeyValue, type Operation, operationsOf } from "../../harness/check/operations.ts";
 import { findSplit, solePeriods } from "../../harness/check/pair/sole-periods.ts";
 import { splitSides } from "../../harness/check/pair/split-sides.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
@@ -41,7 +41,7 @@ export function conflictsOf(
   isSplitExpected: boolean,
 ): readonly ConflictView[] {
   // Writes that a forced failover to the disaster recovery site gave up are no conflict.
-  const all = checkConsistentPrefix(operationsOf(history), events).surviving;
+  const all = checkConsistentPrefix(operationsOf(history), events).surviving.filter(isKeyValue);
   const split = isSplitExpected ? findSplit(solePeriods(events)) : null;
   const sides = split === null ? [{ operations: all }] : splitSides(all, events, split);
   return sides.flatMap(({ operations }) =>

@@ -90,8 +90,11 @@ export function summaryView(document: VerdictDocument): SummaryView {
     warnings: warningsOf(document),
     details: [
       ...drFacts(document),
+      // Checkpoints change what a latency means, so their cost is always shown.
+      ...(system?.figures?.["checkpointPauseMs"] === undefined
+        ? minor(systemFigures(document))
+        : systemFigures(document)),
       ...minor([
-        ...systemFigures(document),
         ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
         ...writeLatency(document),
         {

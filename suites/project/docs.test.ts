@@ -54,7 +54,7 @@ const PROTOCOL = filesIn("docs/internals/protocol", /\.md$/);
 const SOURCES = ["node", "harness", "chaos", "reports", "suites", ".config"].flatMap((folder) =>
   filesIn(folder, /\.(ts|mjs|yaml)$/),
 );
-const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|DR|LAN|RT)[1-9]\d?)\b/g;
+const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|DR|LAN|RT|BR|CP)[1-9]\d?)\b/g;
 
 await t.test("generated pages are up to date (npm run docs)", async (t) => {
   for (const [path, text] of await generatedPages()) t.equal(read(path), text, path);

@@ -58,9 +58,9 @@ function neighboursOf(choice: Choice): readonly Choice[] {
 }
 
 /** Not every command has a flag for every value. */
-function canBeTyped({ command, bed, workload }: Choice): boolean {
+function canBeTyped({ command, bed }: Choice): boolean {
   if (command === "up") return bed === "local";
-  return command !== "compare" || (workload === "" && bed !== "ssh");
+  return command !== "compare" || bed !== "ssh";
 }
 
 const SCENARIOS = {
@@ -78,13 +78,13 @@ const PROFILES = {
 const IMAGE_OPTIONS = ["client=redis://vm:6379", "memoryMB=256"];
 
 function lineOf(choice: Choice): string {
-  const { command, subject, level, bed, workload } = choice;
-  const prefix = command === "compare" ? `${level}.` : "";
+  const { command, subject, bed, workload } = choice;
+
   const options = subject.endsWith(".qcow2") ? IMAGE_OPTIONS : [];
   const bedFlag = bed === "ssh" ? "--ssh b=site-b,third=site-c" : `--bed ${bed}`;
   return [
     commandOf(choice),
-    ...options.map((option) => `--option ${prefix}${option}`),
+    ...options.map((option) => `--option ${option}`),
     ...(command === "up" ? [] : [bedFlag, "--seed 1"]),
     ...(workload === "" ? [] : [`--workload ${workload}`]),
   ].join(" ");

@@ -8,6 +8,7 @@ import { EXIT_STATUS, worstVerdict } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
 import {
   COMPARE_FILES,
@@ -24,7 +25,8 @@ export async function compareCommand(
 ): Promise<number> {
   const onProgress = progressTo(shell, { isQuiet: options.json });
   const guest = await loadGuest(options.guest, shell.cwd);
-  const request = { ...options, guest, onProgress, commit: commitOf(shell.packageRoot) };
+  const workload = await loadWorkload(options.workload, shell.cwd);
+  const request = { ...options, guest, workload, onProgress, commit: commitOf(shell.packageRoot) };
   const { comparison, folder } = await runComparison(names, request, shell);
   const files = shell.signal.aborted ? (["table"] as const) : (["table", "chart", "page"] as const);
   const paths = files.map(

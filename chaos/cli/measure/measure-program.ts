@@ -111,6 +111,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
 const COMPARE_HELP = `
 Examples:
   faultline compare level2 level3 etcd postgres --fault kill-host
+  faultline compare level1 level2 dr --guest postgres
   faultline compare postgres postgres-async --fault cut-site-power --rtt 40ms
 
 Exit status:
@@ -136,7 +137,13 @@ export function addCompare(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)
     .option(...GUEST)
-    .option("--option <name=value>", "repeatable: etcd.electionMs=500", addOption)
+    .option("--workload <name|file|url>", "load of every system (default: the probe)")
+    .option("--rate <n>", "its operations a second", parseTimes)
+    .option(
+      "--option <name=value>",
+      "repeatable: etcd.electionMs=500, or an option of the guest",
+      addOption,
+    )
     .option("--out <dir>", "results go to <dir>/compare/", OUT_FOLDER)
     .option("--json", "print only JSON on stdout", false)
     .addHelpText("after", COMPARE_HELP)

@@ -16,7 +16,7 @@ import {
   SYSTEMS,
   systemOf,
 } from "../../../harness/systems/registry.ts";
-import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
+import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { span } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -32,9 +32,12 @@ export interface Conditions {
   readonly bed: BedName;
   /** What the systems with a VM run, as `loadGuest` returned it. */
   readonly guest?: string | undefined;
+  /** As `loadWorkload` returned it. */
+  readonly workload?: string | undefined;
+  readonly rate?: number;
   readonly rtt?: string;
   readonly distance?: string;
-  /** Values by `<system>.<option>`. */
+  /** Values by `<system>.<option>`, or by the name of a guest's option. */
   readonly option?: Readonly<Record<string, string>>;
 }
 
@@ -82,13 +85,18 @@ export async function entrantsOf(
     throw new UsageError("--guest needs a system with a VM", "Compare level2 or level3 too.");
   }
   for (const key of Object.keys(conditions.option ?? {})) {
-    if (entrants.some(({ name }) => key.startsWith(`${name}.`))) continue;
+    if (isOfGuest(key, conditions) || entrants.some(({ name }) => key.startsWith(`${name}.`)))
+      continue;
     throw new UsageError(
       `--option ${key} names none of the compared systems`,
       "Example: --option etcd.electionMs=500",
     );
   }
   return entrants;
+}
+
+function isOfGuest(option: string, { guest }: Conditions): boolean {
+  return Object.hasOwn(guestOf({ guest }).program?.options ?? {}, option);
 }
 
 async function offerOf(given: string, cwd: string): Promise<Offer> {
@@ -127,13 +135,18 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
   const options = Object.entries(option).flatMap(([key, value]) =>
     key.startsWith(`${name}.`) ? [[key.slice(name.length + 1), value] as const] : [],
   );
+  const hasVm = hostedGuestOf({ system }) !== undefined;
+  const ofGuest = Object.entries(option).filter(([key]) => hasVm && isOfGuest(key, conditions));
   try {
     return scenarioFrom(`compare/${name}`, {
       system,
-      guest: hostedGuestOf({ system }) === undefined ? undefined : conditions.guest,
+      guest: hasVm ? conditions.guest : undefined,
       workload: "probe",
       ...fields,
-      options: { ...(fields["options"] as object), ...Object.fromEntries(options) },
+      options: {
+        ...(fields["options"] as object),
+        ...Object.fromEntries([...ofGuest, ...options]),
+      },
       topology: { preferred: "a", rtt, distance, ...(fields["topology"] as object) },
     });
   } catch (error: unknown) {

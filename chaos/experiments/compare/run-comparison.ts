@@ -10,13 +10,15 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { isUrl } from "../../../harness/workload/registry.ts";
 import {
   type ComparedSystem,
   type SystemComparison,
   sampleOf,
 } from "../../../reports/compare/comparison.ts";
 import { renderCompareMarkdown } from "../../../reports/compare/text.ts";
-import { planRun } from "../../plan/plan.ts";
+import { type Plan, planRun } from "../../plan/plan.ts";
+import { withOpenRate } from "../../plan/rate.ts";
 import { parseSites } from "../../plan/sites.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import { planRunner } from "../batch/plan-runs.ts";
@@ -46,6 +48,11 @@ export async function runComparison(
 ): Promise<{ readonly comparison: SystemComparison; readonly folder: string }> {
   const { fault, on, bed, runs, seed, commit, onProgress } = request;
   const entrants = await entrantsOf(names, request, place);
+  const periods = entrants.map((entrant) => planOf(entrant, request, seed).workload.probePeriodMs);
+  // Latency and lost writes depend on the rate, so all systems get the slowest one's.
+  const probePeriodMs = Math.max(...periods);
+  // The first run chooses the rate of HTTP requests for all.
+  let chosenRate: number | undefined;
   const root = resolve(place.cwd, request.out);
   const folder = createRunFolder({
     root,
@@ -56,26 +63,22 @@ export async function runComparison(
   }).path;
   const rows = entrants.map((entrant) => ({ entrant, outcomes: [] as RunOutcome[] }));
   const turns = Array.from({ length: runs }, () => rows).flat();
-  const periods = entrants.map(
-    ({ scenario }) => planRun(scenario, { seed, bed }).workload.probePeriodMs,
-  );
-  // Latency and lost writes depend on the rate, so all systems get the slowest one's.
-  const probePeriodMs = Math.max(...periods);
+
   const runPlan = planRunner(request, place);
   for (const [index, { entrant, outcomes }] of turns.entries()) {
     // A simulated run may never yield to the event loop, which delivers Ctrl-C.
     await setImmediate();
     if (place.signal.aborted) break;
-    const own = planRun(entrant.scenario, { seed: seed + outcomes.length, bed });
-    const plan = { ...own, workload: { ...own.workload, probePeriodMs } };
+    const own = planOf(entrant, request, seed + outcomes.length);
+    const paced = { ...own, workload: { ...own.workload, probePeriodMs } };
+    const plan = request.rate === undefined ? withOpenRate(paced, chosenRate) : paced;
     onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
-    const adapter = entrant.file === undefined ? "" : ` --system ${quoted(entrant.file)}`;
-    const { guest = "" } = plan.topology;
-    const files = isModulePath(guest) ? ` --guest ${quoted(guest)}` : adapter;
+    const files = fileFlagsOf(entrant, plan);
     const outcome = await runPlan(plan, {
       replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${files}`,
       onProgress: () => undefined,
     });
+    chosenRate ??= outcome.verdict.rate;
     if (!outcome.isInterrupted) outcomes.push(outcome);
   }
   const comparison: SystemComparison = {
@@ -86,7 +89,7 @@ export async function runComparison(
     commit,
     ...(request.for === undefined ? {} : { forMs: request.for }),
     rttMs: 2 * parseSites(request).linkDelayMs,
-    writesPerSecond: 1_000 / probePeriodMs,
+    writesPerSecond: chosenRate ?? 1_000 / probePeriodMs,
     environment: factsOfMachine(),
     systems: rows.map(({ entrant, outcomes }) => resultOf(entrant, outcomes, request)),
   };
@@ -94,12 +97,35 @@ export async function runComparison(
   return { comparison, folder };
 }
 
+function planOf(
+  { scenario }: Entrant,
+  { bed, workload, rate }: CompareRequest,
+  seed: number,
+): Plan {
+  return planRun(scenario, {
+    seed,
+    bed,
+    load: { rate },
+    ...(workload !== undefined && { workload }),
+  });
+}
+
+/** A replay runs only the files that its command names. */
+function fileFlagsOf({ file = "" }: Entrant, { topology, workload }: Plan): string {
+  return Object.entries({ system: file, guest: topology.guest ?? "", workload: workload.name })
+    .filter(([, name]) => isModulePath(name) || isUrl(name))
+    .map(([flag, name]) => ` --${flag} ${quoted(name)}`)
+    .join("");
+}
+
 function resultOf(
-  { name, scenario }: Entrant,
+  entrant: Entrant,
   outcomes: readonly RunOutcome[],
-  { seed, bed, commit, fault }: CompareRequest,
+  request: CompareRequest,
 ): ComparedSystem {
-  const { topology } = planRun(scenario, { seed, bed });
+  const { name, scenario } = entrant;
+  const { seed, commit, fault } = request;
+  const { topology } = planOf(entrant, request, seed);
   const system = systemOf(topology);
   const facts = outcomes.find(({ verdict }) => verdict.broken === null)?.verdict.system;
   const isOwn = system.servers === undefined;
@@ -113,7 +139,7 @@ function resultOf(
     timeoutsMs: system.timing.timeouts?.(topology) ?? {},
     notes: [
       ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
-      ...(isOwn ? [] : (facts?.notes ?? [])),
+      ...((isOwn ? facts?.warnings : facts?.notes) ?? []),
     ],
     samples: outcomes.map(({ verdict, folder }) => sampleOf(verdict, folder)),
   };

@@ -11,10 +11,12 @@ import {
 } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 
-type Topology = Geography & LevelChoice & Pick<Plan["topology"], "bootDelayMs">;
+type Topology = Geography & LevelChoice & Pick<Plan["topology"], "bootDelayMs" | "dr">;
 
 /** Base time from the cluster's start to a redundant pair, without the guest's boot delay. */
 const REDUNDANT_WITHIN_MS = 10_000;
+/** A native guest sends its whole installation to a recovery site, which may be gigabytes. */
+const FIRST_COPY_MS = 1_800_000;
 /** Allowance for handshake, registration, first resync and lockstep join. */
 const START_ROUND_TRIPS = 100;
 /** Time to stop the clients and read every key, without link delay. */
@@ -27,11 +29,13 @@ export function redundantWithinMs(topology: Topology): number {
   const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
   const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
   const { claimWait } = timingOf(topology);
-  const { joinMs = 0 } = guestAtLevel(topology);
+  const { joinMs = 0, program } = guestAtLevel(topology);
+  const firstCopyMs = program !== undefined && topology.dr !== undefined ? FIRST_COPY_MS : 0;
   return (
     Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) +
     bootDelayMs +
     joinMs +
+    firstCopyMs +
     START_ROUND_TRIPS * roundTripMs
   );
 }

@@ -74,7 +74,7 @@ export function factsOf(evidence: Evidence): Facts {
   const { all, problems } = readOperations(lines);
   const operations = all.filter(isKeyValue);
   const own = systemOf(plan.topology).vms?.check?.(vmRecordOf(evidence, operations));
-  const surviving = own?.surviving ?? operations;
+  const surviving = own?.surviving?.filter(isKeyValue) ?? operations;
   const writes = checkWrites(surviving);
   const durability = guardChecker(
     "durability",

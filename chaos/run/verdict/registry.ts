@@ -20,7 +20,7 @@ import type { Facts } from "./facts.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkProcesses } from "./processes.ts";
 import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
-import { checkWorkload, isUndeclined, unlessWithoutData } from "./workload.ts";
+import { checkWorkload, isUndeclined, unlessWithoutData, withoutGivenUp } from "./workload.ts";
 
 export interface CheckInput extends Facts {
   /** The results of the checkers before this one. */
@@ -37,7 +37,11 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
     name: "workload",
     isSafety: true,
     check: ({ plan, all, events, own }) =>
-      checkWorkload(plan, { operations: all, events }, own?.durabilityBySide !== undefined),
+      checkWorkload(
+        plan,
+        { operations: withoutGivenUp(all, own?.surviving), events },
+        own?.durabilityBySide !== undefined,
+      ),
   },
   {
     name: "custom",

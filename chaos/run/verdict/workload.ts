@@ -76,6 +76,15 @@ export function runWorkloadCheckers(
   );
 }
 
+/** Drops a workload's own operations that a disaster undid. The probe's stay, to identify its keys. */
+export function withoutGivenUp(
+  all: readonly AnyOperation[],
+  surviving: readonly AnyOperation[] | undefined,
+): readonly AnyOperation[] {
+  if (surviving === undefined) return all;
+  return [...all.filter(isKeyValue), ...surviving.filter((operation) => !isKeyValue(operation))];
+}
+
 /** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
 export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
   const { workload = "reference" } = plan.workload.spec;

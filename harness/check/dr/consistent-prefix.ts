@@ -13,7 +13,7 @@ import {
   judgeLinearizability,
   type LinearizabilityOptions,
 } from "../linearizability/linearizability.ts";
-import type { Operation } from "../operations.ts";
+import { type AnyOperation, isKeyValue } from "../operations.ts";
 import { counted } from "../wording.ts";
 import { ackedAt, findCut, isUpdate } from "./cut.ts";
 import { confirmedUntil, type Epoch, splitEpochs } from "./epochs.ts";
@@ -22,7 +22,7 @@ export interface PrefixFigures {
   readonly check: CheckResult;
   readonly promotions: readonly Promotion[];
   /** The last epoch's timeline: the history as if the lost writes had never happened. */
-  readonly surviving: readonly Operation[];
+  readonly surviving: readonly AnyOperation[];
   /** Acknowledged writes that are not in it. */
   readonly lost: number;
 }
@@ -30,7 +30,7 @@ export interface PrefixFigures {
 const name = "consistent-prefix";
 
 export function checkConsistentPrefix(
-  operations: readonly Operation[],
+  operations: readonly AnyOperation[],
   events: readonly RunEvent[],
   options: LinearizabilityOptions = {},
 ): PrefixFigures {
@@ -38,9 +38,9 @@ export function checkConsistentPrefix(
   const findings = problems.map((why): CheckResult => ({ name, verdict: "fail", why }));
   const deletes = operations.filter(({ f, end }) => f === "delete" && end.kind !== "fail");
   const deletedAt = new Map(deletes.reverse().map(({ key, invokedAt }) => [key, invokedAt]));
-  const timelines = new Map<number, readonly Operation[]>();
+  const timelines = new Map<number, readonly AnyOperation[]>();
   const promotions: Promotion[] = [];
-  let previous: readonly Operation[] = [];
+  let previous: readonly AnyOperation[] = [];
   let surviving = operations;
   for (const current of epochs) {
     const { epoch, parent, site, isForced } = current;
@@ -63,7 +63,7 @@ export function checkConsistentPrefix(
     surviving = [...previous, ...unplaced].sort((a, b) => a.invokedAt - b.invokedAt || a.op - b.op);
     // A planned successor's timeline contains this one, and is checked in its place.
     if (epochs.some((next) => next.parent === epoch && !next.isForced)) continue;
-    const { check } = judgeLinearizability(surviving, options);
+    const { check } = judgeLinearizability(surviving.filter(isKeyValue), options);
     if (check.verdict !== "pass") find(check.verdict, check.why);
   }
   if (epochs.length === 0) findings.push({ name, verdict: "unknown", why: "no site was active" });
@@ -72,14 +72,14 @@ export function checkConsistentPrefix(
   return { check, promotions, surviving, lost: rpoOf(operations, surviving).rpoWrites };
 }
 
-function answeredFrom(root: Epoch, epochs: readonly Epoch[]): readonly Operation[] {
+function answeredFrom(root: Epoch, epochs: readonly Epoch[]): readonly AnyOperation[] {
   const children = epochs.filter(({ parent, epoch }) => parent === root.epoch && epoch > parent);
   return [...root.answered, ...children.flatMap((child) => answeredFrom(child, epochs))];
 }
 
 function rpoOf(
-  before: readonly Operation[],
-  after: readonly Operation[],
+  before: readonly AnyOperation[],
+  after: readonly AnyOperation[],
 ): Pick<Promotion, "rpoWrites" | "rpoMs"> {
   const present = new Set(after.map(({ op }) => op));
   const writes = before.filter((operation) => isUpdate(operation) && operation.end.kind === "ok");

@@ -5,11 +5,11 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import { type AnyOperation, isKeyValue, type Operation } from "../operations.ts";
 
 export interface Cut {
   /** The operations before the cut. Writes that could be on either side are indeterminate. */
-  readonly prefix: readonly Operation[];
+  readonly prefix: readonly AnyOperation[];
   /** Why no cut explains the reads. Null: one does. */
   readonly problem: string | null;
   /** A later read showed that some write was kept or lost. */
@@ -18,28 +18,30 @@ export interface Cut {
 
 export interface CutEvidence {
   /** What the promoted copy and its descendants answered. */
-  readonly later: readonly Operation[];
+  readonly later: readonly AnyOperation[];
   /** When the first delete of each key was invoked. From then on its absence proves nothing. */
   readonly deletedAt: ReadonlyMap<string, Micros>;
   /** The system reported that writes acknowledged before this were replicated. */
   readonly confirmedUntil: Micros;
 }
 
-export const isUpdate = ({ f }: Operation): boolean => f !== "read" && f !== "list" && f !== "ping";
-export const ackedAt = ({ end }: Operation): Micros =>
+export const isUpdate = ({ f }: AnyOperation): boolean =>
+  f !== "read" && f !== "list" && f !== "ping";
+export const ackedAt = ({ end }: AnyOperation): Micros =>
   end.kind === "ok" ? end.at : Number.POSITIVE_INFINITY;
 
 /**
  * In a prefix, everything acknowledged before a kept write began is kept too. Everything that began
- * after a lost write was acknowledged is lost too.
+ * after a lost write was acknowledged is lost too. So the probe's keys also place the cut among a
+ * workload's own operations, and that workload's checkers then verify it.
  */
-export function findCut(history: readonly Operation[], evidence: CutEvidence): Cut {
+export function findCut(history: readonly AnyOperation[], evidence: CutEvidence): Cut {
   const { kept, lost } = sortWrites(history, evidence);
   const lastKept = [...kept].sort((a, b) => b.invokedAt - a.invokedAt)[0];
   const firstLost = [...lost].sort((a, b) => ackedAt(a) - ackedAt(b))[0];
   const keptUntil = Math.max(lastKept?.invokedAt ?? 0, evidence.confirmedUntil);
   const lostFrom = firstLost === undefined ? Number.POSITIVE_INFINITY : ackedAt(firstLost);
-  const prefix = history.flatMap((operation): readonly Operation[] => {
+  const prefix = history.flatMap((operation): readonly AnyOperation[] => {
     if (kept.has(operation) || ackedAt(operation) < keptUntil) return [operation];
     if (lost.has(operation) || operation.invokedAt > lostFrom || !isUpdate(operation)) return [];
     return [{ ...operation, end: { kind: "info" } }];
@@ -54,22 +56,22 @@ export function findCut(history: readonly Operation[], evidence: CutEvidence): C
   return { prefix, problem, hasEvidence };
 }
 
-const describe = ({ op, key }: Operation): string => `write ${op} to ${JSON.stringify(key)}`;
+const describe = ({ op, key }: AnyOperation): string => `write ${op} to ${JSON.stringify(key)}`;
 
 /** Relies on the workload never writing the same value to a key twice. */
 function sortWrites(
-  history: readonly Operation[],
+  history: readonly AnyOperation[],
   { later, deletedAt }: CutEvidence,
-): { readonly kept: Set<Operation>; readonly lost: Set<Operation> } {
+): { readonly kept: Set<AnyOperation>; readonly lost: Set<AnyOperation> } {
   const reads = new Map<string, Operation[]>();
-  for (const read of later) {
+  for (const read of later.filter(isKeyValue)) {
     if (isUpdate(read)) continue;
     if (!reads.has(read.key)) reads.set(read.key, []);
     reads.get(read.key)?.push(read);
   }
-  const kept = new Set<Operation>();
-  const lost = new Set<Operation>();
-  for (const write of history) {
+  const kept = new Set<AnyOperation>();
+  const lost = new Set<AnyOperation>();
+  for (const write of history.filter(isKeyValue)) {
     if (!isUpdate(write) || write.value === null || write.end.kind !== "ok") continue;
     for (const { end } of reads.get(write.key) ?? []) {
       if (end.kind !== "ok") continue;

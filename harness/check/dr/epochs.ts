@@ -6,7 +6,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
-import type { Operation } from "../operations.ts";
+import type { AnyOperation } from "../operations.ts";
 
 export interface Epoch {
   readonly epoch: number;
@@ -16,14 +16,14 @@ export interface Epoch {
   readonly isForced: boolean;
   readonly at: Micros;
   /** The operations that this epoch's guest answered. */
-  readonly answered: Operation[];
+  readonly answered: AnyOperation[];
 }
 
 export interface Epochs {
   /** In ascending order. */
   readonly epochs: readonly Epoch[];
   /** Operations that failed, or that may have run in any epoch. */
-  readonly unplaced: readonly Operation[];
+  readonly unplaced: readonly AnyOperation[];
   readonly problems: readonly string[];
 }
 
@@ -37,10 +37,13 @@ interface Route {
  * Assigns operations to epochs by time. The switch that routes clients to the active site resets
  * their connections when the epoch changes, so an operation between two changes ran in one epoch.
  */
-export function splitEpochs(operations: readonly Operation[], events: readonly RunEvent[]): Epochs {
+export function splitEpochs(
+  operations: readonly AnyOperation[],
+  events: readonly RunEvent[],
+): Epochs {
   const epochs = promotionsIn(events);
   const { routes, problems } = routesIn(epochs.size === 0 ? [] : events);
-  const unplaced: Operation[] = [];
+  const unplaced: AnyOperation[] = [];
   for (const operation of operations) {
     const { end, invokedAt, site } = operation;
     if (end.kind !== "ok") {

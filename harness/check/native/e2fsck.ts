@@ -20,6 +20,8 @@ export interface FsckOptions {
   readonly path: string;
   /** The journal was not written, so damage that e2fsck repairs unattended is expected. */
   readonly isUnjournaled: boolean;
+  /** A pool's storage, whose metadata does not say whether it is whole. */
+  readonly isOnlyCopy?: boolean;
 }
 
 const TIMEOUT_MS = 120_000;
@@ -34,7 +36,8 @@ export async function fsckCopy(disk: DiskBytes, options: FsckOptions): Promise<F
     const [volume] = vm?.volumes ?? [];
     if (image.kind === "blank" || vm === undefined || volume === undefined) return skipped("blank");
     const copy = vm.page?.copy ?? "without metadata";
-    if (!["in-sync", "ahead", "behind"].includes(copy)) return skipped(copy);
+    if (options.isOnlyCopy !== true && !["in-sync", "ahead", "behind"].includes(copy))
+      return skipped(copy);
     const side = { disk, vm, volume };
     if (compareVolume(side, side, image.blocksPerExtent).badBlocks.other > 0)
       return skipped("it has corrupt blocks");

@@ -1,13 +1,15 @@
 /** The check `guest-start`: a native guest starts on the host that takes over. */
+
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { guestStarts } from "./guest-starts.ts";
 
 const SHARED_PORTS =
   "Without data in the guest's file, both hosts share this machine's ports. Add it, or listen only on the given address";
 
 /** Empty unless a host failed to start the guest, and its retries did not restore the service. */
 export function checkGuestStart(events: readonly RunEvent[]): readonly CheckResult[] {
-  const starts = eventsNamed(events, "vm").filter(({ state }) => state === "announced");
+  const starts = guestStarts(events);
   const failure = eventsNamed(events, "guest-not-started").find(
     ({ at, source, cause }) =>
       cause === "port-taken" || starts.find((start) => start.at > at)?.source !== source,

@@ -5,10 +5,12 @@
  * A write is unmirrored if no block reached the mirror between its request and its reply. Every
  * program that flushes later has such writes, but it loses the last of them when it reboots.
  */
+
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
+import { guestStarts } from "./guest-starts.ts";
 
 interface Period {
   readonly from: Micros;
@@ -65,9 +67,7 @@ function bypassesMirror({ periods, writes, isLast }: Boot): boolean {
 }
 
 function bootsOf(events: readonly RunEvent[], all: readonly AcknowledgedWrite[]): readonly Boot[] {
-  const starts = eventsNamed(events, "vm")
-    .filter(({ state }) => state === "announced")
-    .filter(({ boot }, index, list) => list.findIndex((other) => other.boot === boot) === index);
+  const starts = guestStarts(events);
   const reports = events.filter((event) => isEvent(event, "guest-io"));
   const boots = starts.map((start, index) => {
     const end = starts[index + 1]?.at ?? Number.POSITIVE_INFINITY;

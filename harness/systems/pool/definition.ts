@@ -10,6 +10,8 @@ import { checkPoolLiveness, checkRestartBound, poolOutages } from "../../check/p
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
+import { nativeFindings } from "../vm/guests/native/findings.ts";
+import { bootMsOf } from "../vm/guests/registry.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { randomScenario } from "./random-scenario.ts";
@@ -51,9 +53,9 @@ export const pool: SystemDefinition = {
 
 /** The longest downtime after a host failure, as derived in docs/internals/protocol/pool.md. */
 export function restartBoundMs(spec: ClusterSpec): number {
-  const { timeout, vms, bootDelay } = poolConfigOf(spec);
+  const { timeout, vms } = poolConfigOf(spec);
   const exchange = poolTiming(timeout).heartbeat + POOL_TICK + 2 * spec.linkDelayMs;
-  return Math.ceil(timeout + (8 + vms.length) * exchange + bootDelay + BOOT_ALLOWANCE_MS);
+  return Math.ceil(timeout + (8 + vms.length) * exchange + bootMsOf(spec) + BOOT_ALLOWANCE_MS);
 }
 
 function check(record: SystemRecord): SystemFindings {
@@ -67,8 +69,11 @@ function check(record: SystemRecord): SystemFindings {
   });
   const boundMs = restartBoundMs(spec);
   const boots = bootsIn(events);
+  const native = nativeFindings(record);
   return {
+    ...native,
     checks: [
+      ...(native?.checks ?? []),
       checkOneInstance(events),
       checkFencing(events),
       // A busy machine delays real processes, so only the looser `liveness` applies to them.
@@ -76,6 +81,9 @@ function check(record: SystemRecord): SystemFindings {
       checkPoolLiveness(periods ?? [], 2 * boundMs),
     ],
     unavailableByDesign: poolOutages(periods ?? []),
-    figures: { vmReboots: boots.length - new Set(boots.map(({ vm }) => vm)).size },
+    figures: {
+      ...native?.figures,
+      vmReboots: boots.length - new Set(boots.map(({ vm }) => vm)).size,
+    },
   };
 }

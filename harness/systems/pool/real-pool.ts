@@ -4,6 +4,7 @@
  *
  * A pool is a group of hosts that restart each other's VMs from shared storage.
  */
+
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { PoolFile, PoolLink } from "../../../node/ports/process-file.ts";
 import type { RealBedName } from "../../bed/registry.ts";
@@ -13,8 +14,12 @@ import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
 import type { Capacity } from "../../rig/system.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
+import { routeLeasesOf } from "../vm/real/guest-route.ts";
+import { nativeOf } from "../vm/real/native-file.ts";
+import type { Nodes } from "../vm/real/nodes.ts";
 import { realSystemOf } from "../vm/real/real-system.ts";
 import { diskFileOf, type FileBase, type FileContext } from "../vm/real/run-files.ts";
+import { startWithGuest, withGuestRoute } from "../vm/real/start-guest.ts";
 import { startNodes } from "../vm/real/start-nodes.ts";
 import { optionsOf, PAGES_PER_MIB, poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
@@ -28,8 +33,20 @@ export async function startRealPool(
     const hint = "Leave --host-command out.";
     throw new HarnessError("BAD_SCENARIO", "only a pair's host program can be replaced", { hint });
   }
-  const deployment = { members: poolMembersOf(spec), diskOwners: [STORAGE], fileOf: poolFile };
-  const nodes = await startNodes(bedName, spec, deployment, context);
+  const members = withGuestRoute(poolMembersOf(spec), spec);
+  const deployment = { members, diskOwners: [STORAGE], fileOf: poolFile };
+  return startWithGuest(spec, context, async () => {
+    const nodes = await startNodes(bedName, spec, deployment, context);
+    return { rig: await rigOf(nodes, bedName, spec, context), nodes, copies: () => [STORAGE] };
+  });
+}
+
+async function rigOf(
+  nodes: Nodes,
+  bedName: RealBedName,
+  spec: ClusterSpec,
+  context: StartContext,
+): Promise<Rig> {
   const system = realSystemOf(nodes, { ...context, spec });
   const view = new PoolView(nodes.bed, system);
   // The containers may outlive a harness process that ended in the middle of an audit.
@@ -54,11 +71,8 @@ function capacityOf(spec: ClusterSpec, tolerates: number): Capacity {
   return { tolerates, required, hostMemoryMiB, vms };
 }
 
-function poolFile(
-  name: string,
-  base: FileBase,
-  { spec, plan, guest, files }: FileContext,
-): PoolFile {
+function poolFile(name: string, base: FileBase, context: FileContext): PoolFile {
+  const { spec, plan, guest, files } = context;
   const first = files.disks.get(STORAGE) ?? "";
   return {
     ...base,
@@ -66,10 +80,15 @@ function poolFile(
     name,
     pool: poolConfigOf(spec),
     guest,
+    native: name === STORAGE ? undefined : nativeOf(name, base, context),
     disks: name === STORAGE ? plan.vms.map((vm) => ({ vm, file: diskFileOf(first, vm) })) : [],
     destageSeed: forkRandom(spec.seed, "destage").below(2 ** 30),
-    links: plan.links.flatMap(({ dialler, listener, channel, listen, upstream }): PoolLink[] => {
-      if (dialler === name) return [{ peer: listener, channel, dial: listen, listen: null }];
+    links: plan.links.flatMap((link): PoolLink[] => {
+      const { dialler, listener, channel, listen, upstream } = link;
+      if (dialler === name)
+        return [
+          { peer: listener, channel, dial: listen, listen: null, routeLeases: routeLeasesOf(link) },
+        ];
       return listener === name ? [{ peer: dialler, channel, dial: null, listen: upstream }] : [];
     }),
   };

@@ -234,6 +234,10 @@ export class SimPoolProcess implements SimProcess {
     } else if (effect.kind === "read-volumes") {
       this.#queues.get(effect.vm)?.readAll(effect.token);
     } else {
+      invariant(
+        effect.kind !== "read-blocks" && effect.kind !== "guest-data",
+        "a simulated pool's guests load their disks at boot",
+      );
       this.#machines.get(effect.vm)?.perform(effect);
     }
   }

@@ -14,6 +14,7 @@
 
 import type { VolumeId } from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
+import { atOnce } from "../turns.ts";
 import { BLOCK_SIZE, extentOf, type Lba, SECTOR_SIZE } from "../units.ts";
 import type { Bitmap } from "./bitmap.ts";
 import type { ChecksumTable } from "./checksum-table.ts";
@@ -146,13 +147,6 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
      */
     readInTurns,
   };
-}
-
-function atOnce<Result>(turns: Generator<void, Result>): Result {
-  for (;;) {
-    const turn = turns.next();
-    if (turn.done === true) return turn.value;
-  }
 }
 
 function* load(

@@ -4,14 +4,16 @@
  *
  * This code runs inside the machine (the sandbox that executes the guest), so a pair of hosts
  * mirrors its writes like the guest's own. The machine calls `recoverCopy` at boot, and `serveCopy`
- * for each request of its host.
+ * for each request of its host. A machine that must wait for its disk runs the same code in turns.
  *
  * Volume 0 is the guest's. Volume 1 holds the site record, the journal's header, its index of
  * addresses, and one journal slot for each guest block. Rule numbers refer to
  * docs/internals/protocol.
  */
+
 import { sumOfBlock, sumOfWords } from "../block-sum.ts";
 import { invariant } from "../invariant.ts";
+import { atOnce } from "../turns.ts";
 import { BLOCK_SIZE, type Lba, SECTOR_SIZE } from "../units.ts";
 import type {
   Block,
@@ -31,6 +33,8 @@ const HEADER_LBA = 1;
 const INDEX_LBA = 2;
 const INDEX_ENTRY_SIZE = 4;
 const ENTRIES_PER_BLOCK = BLOCK_SIZE / INDEX_ENTRY_SIZE;
+/** Divides `ENTRIES_PER_BLOCK`, so that a turn needs one block of the index. */
+const SLOTS_PER_TURN = 128;
 const ZEROS = new Uint8Array(BLOCK_SIZE);
 
 const BLANK_RECORD: SiteRecord = {
@@ -52,6 +56,16 @@ export interface CopyDevice {
   flush(): void;
 }
 
+/** Blocks that a task peeks at in its next turn. */
+export interface Needed {
+  readonly volume: number;
+  readonly lbas: readonly Lba[];
+}
+
+/** A turn reads and writes a bounded number of blocks, however large the journal is. */
+export type CopyTask<Result> = Generator<Needed, Result>;
+export type Found = Pick<CopyReply, "sums" | "blocks">;
+
 interface JournalHeader extends Origin {
   readonly count: number;
   /** Covers the address and contents of each slot, so a half-written journal is ignored. */
@@ -72,34 +86,39 @@ export function readRecord(device: CopyDevice): SiteRecord {
   return readJson<SiteRecord>(device, RECORD_LBA) ?? BLANK_RECORD;
 }
 
-/** Finishes applying a committed batch that a crash interrupted (rule DR2). Call it at boot. */
-export function recoverCopy(device: CopyDevice): void {
-  const header = readJson<JournalHeader>(device, HEADER_LBA);
-  if (header === null) return;
-  const blocks = readJournal(device, header.count);
-  if (journalChecksum(blocks) === header.sum) apply(device, blocks, header);
+export function* loadRecord(device: CopyDevice): CopyTask<SiteRecord> {
+  yield { volume: DR_VOLUME, lbas: [RECORD_LBA] };
+  return readRecord(device);
 }
 
-export function serveCopy(
+export function recoverCopy(device: CopyDevice): void {
+  atOnce(recoverInTurns(device));
+}
+
+export function serveCopy(device: CopyDevice, request: CopyRequest): Found {
+  if (request.kind === "sums") return { sums: checksumsOf(device, request) };
+  return atOnce(serveInTurns(device, request));
+}
+
+/** Finishes applying a committed batch that a crash interrupted (rule DR2). Call it at boot. */
+export function* recoverInTurns(device: CopyDevice): CopyTask<void> {
+  yield { volume: DR_VOLUME, lbas: [HEADER_LBA] };
+  const header = readJson<JournalHeader>(device, HEADER_LBA);
+  if (header === null) return;
+  if ((yield* journalChecksum(device, header.count)) === header.sum) yield* apply(device, header);
+}
+
+/** Leaves out `sums`, which a host can answer without reading the blocks. */
+export function* serveInTurns(
   device: CopyDevice,
-  request: CopyRequest,
-): Pick<CopyReply, "sums" | "blocks"> {
-  switch (request.kind) {
-    case "inspect":
-      return {};
-    case "sums":
-      return { sums: checksumsOf(device, request) };
-    case "read": {
-      const read = (lba: Lba): Uint8Array => (device.peek(GUEST_VOLUME, lba) ?? ZEROS).slice();
-      return { blocks: request.lbas.map((lba) => ({ lba, data: read(lba) })) };
-    }
-    case "stage":
-      stage(device, request);
-      return {};
-    case "assign":
-      assign(device, request);
-      return {};
-  }
+  request: Exclude<CopyRequest, Request<"sums">>,
+): CopyTask<Found> {
+  if (request.kind === "stage") yield* stage(device, request);
+  if (request.kind === "assign") yield* assign(device, request);
+  if (request.kind !== "read") return {};
+  yield { volume: GUEST_VOLUME, lbas: request.lbas };
+  const read = (lba: Lba): Uint8Array => new Uint8Array(device.peek(GUEST_VOLUME, lba) ?? ZEROS);
+  return { blocks: request.lbas.map((lba) => ({ lba, data: read(lba) })) };
 }
 
 function checksumsOf(device: CopyDevice, { first, count }: Request<"sums">): Sums {
@@ -111,7 +130,8 @@ function checksumsOf(device: CopyDevice, { first, count }: Request<"sums">): Sum
   return sums;
 }
 
-function stage(device: CopyDevice, { blocks, slots, commit }: Request<"stage">): void {
+function* stage(device: CopyDevice, { blocks, slots, commit }: Request<"stage">): CopyTask<void> {
+  yield { volume: DR_VOLUME, lbas: [RECORD_LBA, ...new Set(slots.map(indexBlock))] };
   invariant(readRecord(device).role === "replica", "only a replica stages blocks");
   const index = new Map<Lba, Uint8Array>();
   for (const [position, { lba, data }] of blocks.entries()) {
@@ -119,30 +139,31 @@ function stage(device: CopyDevice, { blocks, slots, commit }: Request<"stage">):
     invariant(slot !== undefined, "every staged block has a slot");
     device.write(DR_VOLUME, firstSlot(device.guestBlocks) + slot, data);
     const indexLba = indexBlock(slot);
-    const entries = index.get(indexLba) ?? (device.peek(DR_VOLUME, indexLba) ?? ZEROS).slice();
+    const entries =
+      index.get(indexLba) ?? new Uint8Array(device.peek(DR_VOLUME, indexLba) ?? ZEROS);
     viewOf(entries).setUint32(indexOffset(slot), lba, true);
     index.set(indexLba, entries);
   }
   for (const [indexLba, entries] of index) device.write(DR_VOLUME, indexLba, entries);
   if (commit === null) return;
-  const journal = readJournal(device, commit.count);
-  writeJson(device, HEADER_LBA, { ...commit, sum: journalChecksum(journal) });
+  const header = { ...commit, sum: yield* journalChecksum(device, commit.count) };
+  writeJson(device, HEADER_LBA, header);
   device.flush();
-  apply(device, journal, commit);
+  yield* apply(device, header);
 }
 
 /** Copies a committed batch from the journal to the guest's volume. Repeating it is harmless. */
-function apply(device: CopyDevice, blocks: readonly Block[], { dataEpoch, lineage }: Origin): void {
-  for (const { lba, data } of blocks) device.write(GUEST_VOLUME, lba, data);
-  const record = readRecord(device);
+function* apply(device: CopyDevice, { count, dataEpoch, lineage }: JournalHeader): CopyTask<void> {
+  yield* eachSlot(device, count, ({ lba, data }) => device.write(GUEST_VOLUME, lba, data));
+  const record = yield* loadRecord(device);
   if (record.dataEpoch !== dataEpoch)
     writeJson(device, RECORD_LBA, { ...record, dataEpoch, lineage });
   device.flush();
 }
 
 /** Persists a new role for this site. */
-function assign(device: CopyDevice, { to, lineage }: Request<"assign">): void {
-  const record = readRecord(device);
+function* assign(device: CopyDevice, { to, lineage }: Request<"assign">): CopyTask<void> {
+  const record = yield* loadRecord(device);
   // Once the guest has written, replaying the last batch would undo its writes.
   writeJson(device, HEADER_LBA, null);
   device.flush();
@@ -155,16 +176,28 @@ function assign(device: CopyDevice, { to, lineage }: Request<"assign">): void {
   device.flush();
 }
 
-function readJournal(device: CopyDevice, count: number): readonly Block[] {
+function* eachSlot(
+  device: CopyDevice,
+  count: number,
+  visit: (block: Block, slot: number) => void,
+): CopyTask<void> {
   const read = (lba: Lba): Uint8Array => device.peek(DR_VOLUME, lba) ?? ZEROS;
-  return Array.from({ length: count }, (_, slot) => ({
-    lba: viewOf(read(indexBlock(slot))).getUint32(indexOffset(slot), true),
-    data: read(firstSlot(device.guestBlocks) + slot),
-  }));
+  const lbaOf = (slot: number): Lba => firstSlot(device.guestBlocks) + slot;
+  for (let first = 0; first < count; first += SLOTS_PER_TURN) {
+    const length = Math.min(SLOTS_PER_TURN, count - first);
+    const slots = Array.from({ length }, (_, index) => first + index);
+    yield { volume: DR_VOLUME, lbas: [indexBlock(first), ...slots.map(lbaOf)] };
+    const index = viewOf(read(indexBlock(first)));
+    for (const slot of slots)
+      visit({ lba: index.getUint32(indexOffset(slot), true), data: read(lbaOf(slot)) }, slot);
+  }
 }
 
-function journalChecksum(blocks: readonly Block[]): number {
-  const words = Uint32Array.from(blocks.flatMap(({ lba, data }) => [lba, sumOfBlock(data)]));
+function* journalChecksum(device: CopyDevice, count: number): CopyTask<number> {
+  const words = new Uint32Array(2 * count);
+  yield* eachSlot(device, count, ({ lba, data }, slot) =>
+    words.set([lba, sumOfBlock(data)], 2 * slot),
+  );
   return sumOfWords(words, 0, words.length);
 }
 

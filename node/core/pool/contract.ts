@@ -7,11 +7,14 @@
  * `step`, and performs the returned effects in order without waiting. Completions come back as
  * events.
  */
+
 import type { DiskContents, DiskOp, ReadBlock } from "../disk/ops.ts";
-import type { HostId, SwitchId, VmBoot, VmId } from "../identity.ts";
-import type { BootBlock, MachineResult, VolumeShape } from "../machine/entry.ts";
+import type { VerifiedBlock } from "../disk/read-blocks.ts";
+import type { BlockRun } from "../disk/read-range.ts";
+import type { HostId, SwitchId, VmBoot, VmId, VolumeId } from "../identity.ts";
+import type { BootBlock, EntryPayload, MachineResult, VolumeShape } from "../machine/entry.ts";
 import type { FromSwitch } from "../switch/frames.ts";
-import type { Instant, Milliseconds } from "../units.ts";
+import type { Instant, Lba, Milliseconds } from "../units.ts";
 import type { VmEffect, VmNote } from "../vm/host.ts";
 import type { PoolMessage } from "./messages.ts";
 import type { PlannedHost, PlannedVm } from "./planner.ts";
@@ -28,16 +31,21 @@ export interface PoolConfig {
   /** The failure timeout, from which timing.ts derives all others. */
   readonly timeout: Milliseconds;
   readonly bootDelay: Milliseconds;
+  /** The guest reads its volume as it runs, so a boot loads no blocks. */
+  readonly readsDisk?: boolean | undefined;
 }
 
 export type DiskRequest = { readonly vm: VmId; readonly token: number } & (
   | { readonly kind: "commit"; readonly ops: readonly DiskOp[] }
-  | { readonly kind: "read-volumes" }
+  /** Waits for earlier commits. With `only`, it loads no blocks. */
+  | { readonly kind: "read-volumes"; readonly only?: readonly [] }
+  | { readonly kind: "read-blocks"; readonly volume: VolumeId; readonly lbas: readonly Lba[] }
 );
 
 /** `token` is the number of the request, not a fencing token. */
 export type DiskResult = { readonly vm: VmId; readonly token: number } & (
   | { readonly kind: "disk-done" }
+  | { readonly kind: "blocks-read"; readonly blocks: readonly VerifiedBlock[] }
   | { readonly kind: "disk-failed"; readonly code: string }
   | {
       readonly kind: "volumes-read";
@@ -51,8 +59,22 @@ export type MachineRequest = Extract<VmEffect, { readonly kind: `machine-${strin
   readonly vm: VmId;
 };
 
+export interface GuestRead extends BlockRun {
+  readonly id: number;
+  readonly volume: VolumeId;
+}
+
+/** Answers a `guest-read`, with every write of the results that preceded it. */
+export interface GuestData {
+  readonly kind: "guest-data";
+  readonly id: number;
+  readonly bytes: Uint8Array;
+}
+
 export type MachineEvent = { readonly vm: VmId; readonly vmBoot: VmBoot } & (
   | { readonly kind: "machine-ready" }
+  | { readonly kind: "guest-read"; readonly request: GuestRead }
+  | { readonly kind: "inject"; readonly payloads: readonly EntryPayload[] }
   | { readonly kind: "machine-result"; readonly result: MachineResult }
 );
 
@@ -74,7 +96,8 @@ export type PoolEffect =
   | { readonly kind: "note"; readonly note: PoolNote & { readonly vm?: VmId } }
   | Extract<VmEffect, { readonly kind: "send-switch" | "mark" }>
   | DiskRequest
-  | MachineRequest;
+  | MachineRequest
+  | (GuestData & { readonly vm: VmId });
 
 /**
  * `member`: the host may run VMs. `suspended`: no host reaches the storage, and its VMs wait.

@@ -21,7 +21,7 @@ import {
   type PoolNote,
   STORAGE,
 } from "./contract.ts";
-import { type HostContext, Instance } from "./instance.ts";
+import { type HostContext, Instance, type InstanceView } from "./instance.ts";
 import { Membership } from "./membership.ts";
 import { type Claim, type PoolMessage, type PoolState, sameToken } from "./messages.ts";
 import { Restarts } from "./restarts.ts";
@@ -75,12 +75,18 @@ export class PoolHost implements PoolCore {
     return this.#context.effects.splice(0);
   }
 
+  /** Undefined unless the VM is granted to this host. Its route ends with the lease (rule HA10). */
+  viewOf(vm: VmId): InstanceView | undefined {
+    const leaseUntil = this.#state === "member" ? this.#membership.leaseUntil : null;
+    return this.#instances.get(vm)?.view(leaseUntil);
+  }
+
   #handle(event: PoolEvent): void {
     if (event.kind === "message") {
       this.#onMessage(event.peer, event.message);
     } else if (event.kind === "switch-frame") {
       this.#onSwitchFrame(event.switch, event.frame);
-    } else if (event.kind === "machine-ready" || event.kind === "machine-result") {
+    } else if ("vmBoot" in event) {
       this.#instances.get(event.vm)?.machineReplied(event);
     } else if (event.kind === "switch-up") {
       this.#context.lan.connected(event.switch, event.conn);

@@ -4,8 +4,10 @@
  * each output once the writes before it are durable. `PoolHost` forwards the VM's events to it and
  * calls `advance` after each step.
  */
+
 import { type HostId, type RandomId, type SwitchId, sameBoot, type VmId } from "../identity.ts";
 import type { MachineResult } from "../machine/entry.ts";
+import type { HostView } from "../machine/host-view.ts";
 import type { FromSwitch } from "../switch/frames.ts";
 import type { Instant, Milliseconds } from "../units.ts";
 import type { VmHost } from "../vm/host.ts";
@@ -30,6 +32,12 @@ export interface HostContext {
   now: Instant;
 }
 
+export interface InstanceView extends HostView {
+  readonly hasPendingWrites: boolean;
+  readonly wasEmpty: boolean;
+  readonly lastEntry: number;
+}
+
 export class Instance {
   /**
    * It also identifies the boot to the network switch, which sends clients to the host with the
@@ -38,6 +46,8 @@ export class Instance {
   readonly token: Token;
   readonly disk: RemoteDisk;
   hasTrapped = false;
+  /** The disk had never been written before this boot. */
+  wasEmpty = false;
   readonly #context: HostContext;
   readonly #host: VmHost;
   /** Null until the machine is ready. */
@@ -56,7 +66,10 @@ export class Instance {
 
   storageReplied(done: Done): void {
     const blocks = this.disk.complete(done);
+    for (const answer of this.disk.answers.splice(0))
+      this.#context.effects.push({ ...answer, vm: done.vm });
     if (blocks === null) return;
+    this.wasEmpty = done.isEmpty === true;
     const delay = this.#context.bootDelay;
     this.#host.out.push({ kind: "machine-start", vmBoot: this.token, blocks, delay });
   }
@@ -66,9 +79,28 @@ export class Instance {
     if (event.kind === "machine-ready") {
       this.#vm = new Vm(this.#host, this.token);
       this.#note({ what: "vm", state: "ready", boot: this.token.id, why: "booted" });
+    } else if (event.kind === "guest-read") {
+      this.disk.read(event.request);
+    } else if (event.kind === "inject") {
+      this.#vm?.injected.push(...event.payloads);
     } else if (this.#vm !== null) {
       this.#onResult(this.#vm, event.result);
     }
+  }
+
+  /** @param leaseUntil null while the host may not serve */
+  view(leaseUntil: Instant | null): InstanceView {
+    return {
+      running: this.#vm !== null,
+      vmBoot: this.token,
+      servingGen: this.#host.page.gen,
+      completed: this.disk.completed,
+      hasPendingWrites: this.disk.hasPendingWrites(),
+      wasEmpty: this.wasEmpty,
+      lastEntry: this.#vm?.last ?? 0,
+      leaseUntil,
+      mayAcceptInput: (now) => leaseUntil !== null && now < leaseUntil,
+    };
   }
 
   switchConnected(id: SwitchId): void {
@@ -87,7 +119,7 @@ export class Instance {
     announceIfDue(host, vm);
     releaseOutputs(host, vm, this.disk.flushed(), vm.exec);
     // Input waits while the disk is busy and then shares one flush. This also bounds the queue.
-    if (vm.isBusy || !this.disk.isIdle()) return;
+    if (vm.isBusy || this.disk.hasPendingWrites()) return;
     const input = nextInput(host, vm);
     if (input.length > 0) runEntries(host, vm, appendEntries(host, vm, input));
   }
@@ -109,6 +141,7 @@ export class Instance {
 
   #onResult(vm: Vm, result: MachineResult): void {
     vm.isBusy = false;
+    vm.isStarting = result.isStarting === true;
     vm.exec = result.exec;
     vm.timerAt = result.timerAt;
     vm.held.push(...result.outputs);

@@ -48,6 +48,10 @@ export class Membership {
     this.#outsideSince = this.members.includes(this.#host) ? null : (this.#outsideSince ?? now);
   }
 
+  get leaseUntil(): Instant {
+    return this.#leasedUntil;
+  }
+
   hasLease(now: Instant): boolean {
     return now < this.#leasedUntil;
   }

@@ -4,8 +4,10 @@
  * owns each VM. Reads and writes carry a fencing token, so that the storage can reject a former
  * owner.
  */
+
 import type { ReadBlock } from "../disk/ops.ts";
-import type { HostId, RandomId, VmId } from "../identity.ts";
+import type { BlockRun } from "../disk/read-range.ts";
+import type { HostId, RandomId, VmId, VolumeId } from "../identity.ts";
 import type { Instant } from "../units.ts";
 
 /** Blocks in one read or write: 1 MiB, so that heartbeats on the same link are not held up. */
@@ -68,17 +70,24 @@ interface Access {
 
 /** Reads the blocks ever written, from the `from`-th on. */
 export type Read = Access & { readonly kind: "read"; readonly from: number };
+/** Reads consecutive blocks, for a guest that reads its disk as it runs. */
+export type Fetch = Access & BlockRun & { readonly kind: "fetch"; readonly volume: VolumeId };
 export type Write = Access & { readonly kind: "write"; readonly blocks: readonly ReadBlock[] };
 /** `blocks` is what a read returned. A write is durable when it is answered. */
-export type Done = Access & { readonly kind: "done"; readonly blocks: readonly ReadBlock[] };
+export type Done = Access & {
+  readonly kind: "done";
+  readonly blocks: readonly ReadBlock[];
+  /** The disk has never been written. */
+  readonly isEmpty?: boolean;
+};
+export type DiskAccess = Read | Fetch | Write;
 
 export type PoolMessage =
   /** Between hosts. `isStorageReachable`: the storage has replied to the sender recently. */
   | { readonly kind: "heartbeat"; readonly isStorageReachable: boolean }
   | StorageHeartbeat
   | PoolState
-  | Read
-  | Write
+  | DiskAccess
   | Done;
 
 export function sameToken(left: Token | null, right: Token | null): boolean {

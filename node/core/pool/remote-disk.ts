@@ -3,37 +3,62 @@
  * boot. The VM's `Instance` then passes it the guest's writes and the storage's replies.
  *
  * Only one request is outstanding. A write therefore never overtakes those before the guest's last
- * flush, and a retry is harmless.
+ * flush, and a retry is harmless. A guest's read follows the writes that preceded it (rule HA9).
  */
+
 import type { VmId } from "../identity.ts";
 import type { BootBlock, GuestWrite } from "../machine/entry.ts";
+import { BLOCK_SIZE } from "../units.ts";
+import type { GuestData, GuestRead } from "./contract.ts";
 import {
   BLOCKS_PER_MESSAGE,
+  type DiskAccess,
   type Done,
+  type Fetch,
   type Read,
   sameToken,
   type Token,
   type Write,
 } from "./messages.ts";
 
+interface PendingRead extends GuestRead {
+  /** The last write before it. */
+  readonly after: number;
+  readonly bytes: Uint8Array;
+  /** Blocks that have arrived. */
+  received: number;
+}
+
 export class RemoteDisk {
+  /** The last write that is durable. */
+  completed = 0;
+  /** Reads that are complete. The caller removes them. */
+  readonly answers: GuestData[] = [];
+  readonly #reads: PendingRead[] = [];
   readonly #access: { readonly vm: VmId; readonly token: Token };
-  readonly #send: (request: Read | Write) => void;
+  readonly #send: (request: DiskAccess) => void;
   readonly #image: BootBlock[] = [];
   /** Writes that are not yet durable, those of the outstanding request first. */
   readonly #writes: GuestWrite[] = [];
-  #outstanding: Read | Write | null = null;
+  #outstanding: DiskAccess | null = null;
   #requests = 0;
 
   /** Starts to read the image that the VM boots from. */
-  constructor(vm: VmId, token: Token, send: (request: Read | Write) => void) {
+  constructor(vm: VmId, token: Token, send: (request: DiskAccess) => void) {
     this.#access = { vm, token };
     this.#send = send;
     this.#request({ kind: "read", from: 0 });
   }
 
-  isIdle(): boolean {
-    return this.#outstanding === null;
+  hasPendingWrites(): boolean {
+    return this.#writes.length > 0;
+  }
+
+  read(request: GuestRead): void {
+    const after = this.#writes.at(-1)?.number ?? 0;
+    const bytes = new Uint8Array(request.count * BLOCK_SIZE);
+    this.#reads.push({ ...request, after, bytes, received: 0 });
+    if (this.#outstanding === null) this.#sendNext();
   }
 
   /** The number of the guest's last flush that is complete. */
@@ -43,7 +68,7 @@ export class RemoteDisk {
 
   write(writes: readonly GuestWrite[]): void {
     for (const write of writes) this.#writes.push(write);
-    if (this.#outstanding === null) this.#writeNext();
+    if (this.#outstanding === null) this.#sendNext();
   }
 
   /** @returns the boot image, once it is complete */
@@ -51,9 +76,10 @@ export class RemoteDisk {
     const outstanding = this.#outstanding;
     if (outstanding?.request !== request || !sameToken(outstanding.token, token)) return null;
     this.#outstanding = null;
-    if (outstanding.kind === "write") {
-      this.#writes.splice(0, outstanding.blocks.length);
-      this.#writeNext();
+    if (outstanding.kind !== "read") {
+      if (outstanding.kind === "fetch") this.#receive(blocks);
+      else this.completed = this.#writes.splice(0, outstanding.blocks.length).at(-1)?.number ?? 0;
+      this.#sendNext();
       return null;
     }
     this.#image.push(...blocks);
@@ -67,6 +93,26 @@ export class RemoteDisk {
     if (this.#outstanding !== null) this.#send(this.#outstanding);
   }
 
+  #receive(blocks: readonly BootBlock[]): void {
+    const [read] = this.#reads;
+    if (read === undefined) return;
+    for (const { lba, data } of blocks) read.bytes.set(data, (lba - read.first) * BLOCK_SIZE);
+    read.received += blocks.length;
+    if (read.received < read.count) return;
+    this.#reads.shift();
+    this.answers.push({ kind: "guest-data", id: read.id, bytes: read.bytes });
+  }
+
+  #sendNext(): void {
+    const [read] = this.#reads;
+    if (read === undefined || read.after > this.completed) {
+      this.#writeNext();
+      return;
+    }
+    const count = Math.min(read.count - read.received, BLOCKS_PER_MESSAGE);
+    this.#request({ kind: "fetch", volume: read.volume, first: read.first + read.received, count });
+  }
+
   #writeNext(): void {
     const blocks = this.#writes
       .slice(0, BLOCKS_PER_MESSAGE)
@@ -75,7 +121,12 @@ export class RemoteDisk {
     if (blocks.length > 0) this.#request({ kind: "write", blocks });
   }
 
-  #request(body: Pick<Read, "kind" | "from"> | Pick<Write, "kind" | "blocks">): void {
+  #request(
+    body:
+      | Pick<Read, "kind" | "from">
+      | Pick<Fetch, "kind" | "volume" | "first" | "count">
+      | Pick<Write, "kind" | "blocks">,
+  ): void {
     this.#requests += 1;
     this.#outstanding = { ...this.#access, ...body, request: this.#requests };
     this.#send(this.#outstanding);

@@ -7,15 +7,17 @@
  * of disk operations (`complete`).
  */
 import { sumOfBlock } from "../block-sum.ts";
-import type { DiskOp, ReadBlock } from "../disk/ops.ts";
+import type { DiskContents, DiskOp, ReadBlock } from "../disk/ops.ts";
 import type { Page } from "../disk/page.ts";
 import type { HostId, VmId } from "../identity.ts";
 import type { BootBlock } from "../machine/entry.ts";
-import type { Instant, Milliseconds } from "../units.ts";
+import { type Instant, type Milliseconds, ZERO_BLOCK_SUM } from "../units.ts";
 import type { DiskResult, PoolEffect, PoolNote } from "./contract.ts";
 import {
   BLOCKS_PER_MESSAGE,
   type Claim,
+  type DiskAccess,
+  type Fetch,
   type Ownership,
   type Read,
   sameToken,
@@ -27,6 +29,7 @@ interface Options {
   /** How long a lease lasts after its last renewal. */
   readonly expiry: Milliseconds;
   readonly now: Instant;
+  readonly readsDisk: boolean;
 }
 
 export class SharedDisk {
@@ -38,13 +41,18 @@ export class SharedDisk {
   #page: Page | null;
   #leasedUntil: Instant;
   /** Requests that wait for the disk, by the number of the disk operation. */
-  readonly #pending = new Map<number, { readonly host: HostId; readonly access: Read | Write }>();
+  readonly #pending = new Map<number, { readonly host: HostId; readonly access: DiskAccess }>();
   #lastOperation = 0;
   /** The disk's contents, kept while the owner reads them to boot. */
   #image: readonly BootBlock[] | null = null;
   #lastWriteToken = 0;
+  /** Tracked only for a guest that reads its disk, which may format an empty one. */
+  #isEmpty: boolean;
 
-  constructor(vm: VmId, page: Page | null, options: Options) {
+  constructor(vm: VmId, { page, sums }: Pick<DiskContents, "page" | "sums">, options: Options) {
+    this.#isEmpty =
+      options.readsDisk &&
+      [...sums.values()].every((all) => all.every((sum) => sum === ZERO_BLOCK_SUM));
     this.#vm = vm;
     this.#page = page;
     this.#options = options;
@@ -81,12 +89,14 @@ export class SharedDisk {
     this.#note({ what: "token", state: "granted", host, token: n });
   }
 
-  access(host: HostId, access: Read | Write): void {
+  access(host: HostId, access: DiskAccess): void {
     if (this.#page === null) return;
     if (!sameToken(access.token, this.#page.gen)) {
       this.#note({ what: "token", state: "rejected", host, token: access.token.n });
     } else if (access.kind === "write") {
       this.#write(host, access);
+    } else if (access.kind === "fetch") {
+      this.#fetch(host, access);
     } else if (this.#image !== null) {
       this.#sendImage(host, access, this.#image);
     } else {
@@ -96,6 +106,7 @@ export class SharedDisk {
       this.#pending.set(this.#lastOperation, { host, access });
       this.#options.effects.push({
         kind: "read-volumes",
+        ...(this.#options.readsDisk && { only: [] }),
         vm: this.#vm,
         token: this.#lastOperation,
       });
@@ -110,16 +121,36 @@ export class SharedDisk {
     const { host, access } = pending;
     if (access.kind === "write") {
       this.#reply(host, access, []);
-    } else if (result.kind === "volumes-read" && sameToken(access.token, this.#page.gen)) {
-      if (result.bad.length > 0) {
-        const detail = `${result.bad.length} torn or corrupt blocks, and there is no second copy`;
-        this.#note({ what: "alert", code: "storage-damaged", detail });
-      }
+    } else if (!sameToken(access.token, this.#page.gen)) {
+      return;
+    } else if (result.kind === "blocks-read") {
+      this.#alertDamage(result.blocks.filter(({ isBad }) => isBad).length);
+      this.#reply(host, access, result.blocks.map(withChecksum));
+    } else if (result.kind === "volumes-read" && access.kind === "read") {
+      this.#alertDamage(result.bad.length);
       this.#sendImage(host, access, result.blocks);
     }
   }
 
+  #alertDamage(count: number): void {
+    const detail = `${count} torn or corrupt blocks, and there is no second copy`;
+    if (count > 0) this.#note({ what: "alert", code: "storage-damaged", detail });
+  }
+
+  #fetch(host: HostId, access: Fetch): void {
+    const { volume, first, count } = access;
+    const lbas = Array.from(
+      { length: Math.min(count, BLOCKS_PER_MESSAGE) },
+      (_, index) => first + index,
+    );
+    this.#lastOperation += 1;
+    const token = this.#lastOperation;
+    this.#pending.set(token, { host, access });
+    this.#options.effects.push({ kind: "read-blocks", vm: this.#vm, token, volume, lbas });
+  }
+
   #write(host: HostId, access: Write): void {
+    this.#isEmpty = false;
     const token = access.token.n;
     if (token !== this.#lastWriteToken) this.#note({ what: "token", state: "wrote", host, token });
     this.#lastWriteToken = token;
@@ -131,12 +162,18 @@ export class SharedDisk {
   #sendImage(host: HostId, read: Read, image: readonly BootBlock[]): void {
     const part = image.slice(read.from, read.from + BLOCKS_PER_MESSAGE);
     this.#image = part.length < BLOCKS_PER_MESSAGE ? null : image;
-    const blocks = part.map((block) => ({ ...block, sum: sumOfBlock(block.data) }));
-    this.#reply(host, read, blocks);
+    this.#reply(host, read, part.map(withChecksum));
   }
 
-  #reply(peer: HostId, { vm, token, request }: Read | Write, blocks: readonly ReadBlock[]): void {
-    const message = { kind: "done", vm, token, request, blocks } as const;
+  #reply(peer: HostId, { vm, token, request }: DiskAccess, blocks: readonly ReadBlock[]): void {
+    const message = {
+      kind: "done",
+      vm,
+      token,
+      request,
+      blocks,
+      ...(this.#isEmpty && { isEmpty: true }),
+    } as const;
     this.#options.effects.push({ kind: "send", peer, message });
   }
 
@@ -153,4 +190,8 @@ export class SharedDisk {
   #note(note: PoolNote): void {
     this.#options.effects.push({ kind: "note", note: { vm: this.#vm, ...note } });
   }
+}
+
+function withChecksum({ volume, lba, data }: BootBlock): ReadBlock {
+  return { volume, lba, data, sum: sumOfBlock(data) };
 }

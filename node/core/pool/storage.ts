@@ -10,21 +10,26 @@ import type { LiveHost, PoolMessage, StorageHeartbeat } from "./messages.ts";
 import { SharedDisk } from "./shared-disk.ts";
 import { type PoolTiming, poolTiming } from "./timing.ts";
 
+type Config = Pick<PoolConfig, "timeout" | "readsDisk">;
+
 export class Storage implements PoolCore {
   readonly #timing: PoolTiming;
+  readonly #config: Config;
   readonly #liveHosts = new Map<HostId, { readonly slot: LiveHost; readonly at: Instant }>();
   readonly #disks = new Map<VmId, SharedDisk>();
   readonly #effects: PoolEffect[] = [];
 
-  constructor({ timeout }: Pick<PoolConfig, "timeout">) {
-    this.#timing = poolTiming(timeout);
+  constructor(config: Config) {
+    this.#config = config;
+    this.#timing = poolTiming(config.timeout);
   }
 
   step(event: PoolEvent, { now }: Clocks): readonly PoolEffect[] {
     if (event.kind === "start") {
-      const options = { effects: this.#effects, expiry: this.#timing.expiry, now };
-      for (const [vm, { page }] of event.disks) {
-        this.#disks.set(vm, new SharedDisk(vm, page, options));
+      const { readsDisk = false } = this.#config;
+      const options = { effects: this.#effects, expiry: this.#timing.expiry, now, readsDisk };
+      for (const [vm, contents] of event.disks) {
+        this.#disks.set(vm, new SharedDisk(vm, contents, options));
       }
     } else if (event.kind === "message") {
       this.#onMessage(event.peer, event.message, now);
@@ -36,7 +41,7 @@ export class Storage implements PoolCore {
 
   #onMessage(host: HostId, message: PoolMessage, now: Instant): void {
     if (message.kind === "storage-heartbeat") this.#onHeartbeat(host, message, now);
-    if (message.kind === "read" || message.kind === "write") {
+    if (message.kind === "read" || message.kind === "fetch" || message.kind === "write") {
       this.#disks.get(message.vm)?.access(host, message);
     }
   }

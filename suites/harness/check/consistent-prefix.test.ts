@@ -3,10 +3,13 @@
  * the acknowledged writes. After a planned one, it must hold all of them. The histories are built
  * by hand.
  */
+
 import t from "tap";
+import { runChecker } from "../../../harness/check/checker.ts";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
-import type { RunEvent } from "../../../harness/record/types.ts";
+import type { AnyOperation, Operation } from "../../../harness/check/operations.ts";
+import { transfersChecker } from "../../../harness/check/transactions/transfers.ts";
+import type { Json, RunEvent } from "../../../harness/record/types.ts";
 
 /** An operation that begins at `ms` and takes 1 ms. */
 function op(
@@ -100,4 +103,26 @@ await t.test("a failback must keep the recovery site's writes", async (t) => {
 
 await t.test("a copy that nobody read proves nothing", async (t) => {
   t.equal(verdictOf([op(10, "write", "a", "1")]), "unknown");
+});
+
+await t.test("of a workload's own commits, only those after the cut may be lost", async (t) => {
+  const own = (ms: number, f: string, value: Json, result: Json = null): AnyOperation => {
+    const end = { kind: "ok", at: (ms + 1) * 1_000, value: result } as const;
+    return { ...op(ms, "read", "", null), workload: "bank", role: "readback", f, value, end };
+  };
+  const moving = (amount: number) => {
+    const { surviving, lost } = checkConsistentPrefix(
+      [
+        ...history("ab"),
+        own(2, "open", [10, 10]),
+        own(15, "transfer", { from: 0, to: 1, amount: 1 }),
+        own(35, "transfer", { from: 0, to: 1, amount: 2 }),
+        own(200, "read", null, [10 - amount, 10 + amount]),
+      ],
+      FORCED,
+    );
+    t.equal(lost, 3);
+    return runChecker(transfersChecker, { operations: surviving, events: [], options: {} }).verdict;
+  };
+  t.same([0, 1, 2, 3].map(moving), ["fail", "pass", "fail", "fail"]);
 });

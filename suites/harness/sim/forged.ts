@@ -80,6 +80,7 @@ export function look(name: string, forged: Forged = {}): HostView {
   const peek: HostPeek = {
     corrupt: { count: 0, list: () => [] },
     checksumsOf: () => [],
+    guestChecksumsOf: () => [],
     page,
     pageNext: page,
     right: page.right,

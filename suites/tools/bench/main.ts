@@ -27,6 +27,7 @@ import { limits } from "./limits.ts";
 import { live } from "./live.ts";
 import { migrations } from "./lockstep.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
+import { recoverySite } from "./mirror/recovery-site.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
 import { nativeStalls } from "./native-stalls.ts";
@@ -69,6 +70,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "Reads, writes and commits on the mirror, `local`",
     measure: mirrorVolume,
   },
+  "recovery-site": { title: "PostgreSQL with a recovery site, `local`", measure: recoverySite },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },

@@ -37,6 +37,8 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes|peak/ },
   "mirror-price": { rows: /pgbench|standby|nbdkit/ },
   "mirror-volume": { rows: /^(?!.* against )/ },
+  "recovery-site": { rows: /./ },
+  "native-stalls": { rows: /longest stall/ },
   checkpoints: { rows: /^(?!Runs)/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
   live: { rows: /^Idle CPU|by day/ },

@@ -6,7 +6,7 @@
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
 import { withGivenUp } from "../../../check/loss.ts";
-import { type Operation, phaseStart } from "../../../check/operations.ts";
+import { type AnyOperation, allOperationsOf, phaseStart } from "../../../check/operations.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
 import { summarize } from "../../../check/stats.ts";
 import { guardChecker, notJudged } from "../../../check/verdict.ts";
@@ -17,15 +17,15 @@ import type { VmRecord } from "../../../rig/definition.ts";
 export interface DrFindings {
   readonly checks: readonly CheckResult[];
   /** The history without the writes that a forced promotion gave up. Nothing else may be lost. */
-  readonly surviving: readonly Operation[];
+  readonly surviving?: readonly AnyOperation[];
   /** Adds the RPO to what the durability checker found. */
   figures(lost: VerdictDocument["lost"]): Pick<VerdictDocument, "lost" | "dr">;
 }
 
-/** Without a recovery site, it returns no checks and the unchanged history. */
+/** Without a recovery site, it returns no checks and no history. */
 export function checkDr(record: VmRecord): DrFindings {
-  const { spec, lines, operations, events, watchedTo } = record;
-  const none: DrFindings = { checks: [], surviving: operations, figures: (lost) => ({ lost }) };
+  const { spec, lines, events, watchedTo } = record;
+  const none: DrFindings = { checks: [], figures: (lost) => ({ lost }) };
   if (spec.dr === undefined) return none;
   const budget = searchBudgetOf(record);
   const { check, figures } = guardChecker("consistent-prefix", () => {
@@ -34,7 +34,10 @@ export function checkDr(record: VmRecord): DrFindings {
     // After a disaster the lag of the reverse direction only says how long the run went on.
     const firstEpoch = eventsNamed(events, "dr-lag").filter((event) => event.epoch === 1);
     const { max } = summarize(lagsBetween(firstEpoch, from, watchedTo ?? from));
-    return { ...checkConsistentPrefix(operations, events, budget), lagMs: { n, p50, p95, max } };
+    return {
+      ...checkConsistentPrefix(allOperationsOf(lines), events, budget),
+      lagMs: { n, p50, p95, max },
+    };
   });
   if (figures === null) return { ...none, checks: [check] };
   const { surviving, promotions, lagMs } = figures;

@@ -3,24 +3,15 @@
  * passes `pairFileOf` to the code that writes the files and launches the processes.
  */
 
-import { dirname, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import type {
-  HostFile,
-  NativeFile,
-  ProcessFile,
-  QuorumFile,
-} from "../../../../node/ports/process-file.ts";
+import type { HostFile, ProcessFile, QuorumFile } from "../../../../node/ports/process-file.ts";
 import type { LinkPlan } from "../../../bed/local/address-plan.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
-import type { AdapterOptions } from "../../adapter/adapter.ts";
-import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
-import { layerDirOf } from "../../vm/guests/native/host-layer.ts";
-import { isolate } from "../../vm/guests/native/isolation.ts";
-import { configuredGuestOf, guestOf } from "../../vm/guests/registry.ts";
+import { guestOf } from "../../vm/guests/registry.ts";
 import { routeLeasesOf } from "../../vm/real/guest-route.ts";
+import { nativeOf } from "../../vm/real/native-file.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
 import { drConfigOf } from "../members.ts";
@@ -73,29 +64,6 @@ function hostFile(name: string, base: FileBase, context: FileContext): HostFile 
       dial: link.listen,
       routeLeases: routeLeasesOf(link),
     })),
-  };
-}
-
-/**
- * Configures a native guest: an ordinary program, such as PostgreSQL, that a host runs. It listens
- * on its host's own address, so the two hosts can use one port.
- */
-function nativeOf(
-  name: string,
-  base: FileBase,
-  { spec, env }: FileContext,
-): NativeFile | undefined {
-  const { program, imageBytes, checkpoints } = configuredGuestOf(spec);
-  if (program === undefined) return undefined;
-  const runDir = dirname(base.logFile);
-  const layerDir = layerDirOf(dirname(base.secretFile), name);
-  const isolation = isolate(program, { layerDir, runDir, env });
-  const logFile = join(runDir, `${name}.guest.log`);
-  const host = { address: base.control.address, logFile, env, isolation };
-  return {
-    ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
-    imageBytes,
-    checkpoints,
   };
 }
 

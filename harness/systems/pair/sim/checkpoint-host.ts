@@ -8,7 +8,7 @@ import type { VmBoot } from "../../../../node/core/identity.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
-import { HostVolumes } from "../../../../node/native/host-volumes.ts";
+import { contentsOfDisk, HostVolumes } from "../../../../node/native/host-volumes.ts";
 import type { Machine, MachineFactory } from "../../../../node/ports/machine.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { drawsOf, type World } from "../../../bed/sim/world.ts";
@@ -37,7 +37,10 @@ export class CheckpointHost implements MachineFactory {
     this.#options = options;
     this.#guests = guests;
     // Only `isWritten` asks for this, which a checkpointed VM does not use.
-    this.#volumes = new HostVolumes({ ...options, isDetached: () => true });
+    this.#volumes = new HostVolumes(
+      options.dispatch,
+      contentsOfDisk(options.sumsOf, () => true),
+    );
     this.#draws = drawsOf(world, `emulator ${options.config.host}`);
   }
 

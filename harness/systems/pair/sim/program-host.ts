@@ -6,7 +6,7 @@ import type { VmBoot } from "../../../../node/core/identity.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { HostConfig, HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
-import { HostVolumes, type VolumeHost } from "../../../../node/native/host-volumes.ts";
+import { contentsOfDisk, HostVolumes, type SumsOf } from "../../../../node/native/host-volumes.ts";
 import type { Machine, MachineFactory } from "../../../../node/ports/machine.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import { drawsOf, type World } from "../../../bed/sim/world.ts";
@@ -18,7 +18,7 @@ export interface ProgramHostOptions {
   readonly config: HostConfig;
   readonly watch: Watch;
   readonly clock: HostClock;
-  readonly sumsOf: VolumeHost["sumsOf"];
+  readonly sumsOf: SumsOf;
   readonly dispatch: (event: HostInput) => void;
 }
 
@@ -38,7 +38,10 @@ export class ProgramHost implements MachineFactory {
   constructor(world: World, options: ProgramHostOptions) {
     this.#world = world;
     this.#options = options;
-    this.#volumes = new HostVolumes({ ...options, isDetached: () => this.#isDetached });
+    this.#volumes = new HostVolumes(
+      options.dispatch,
+      contentsOfDisk(options.sumsOf, () => this.#isDetached),
+    );
   }
 
   start(): Machine {

@@ -8,7 +8,7 @@ import { HarnessError } from "../../../support/errors.ts";
 
 const GUEST_BEDS = ["local", "sim", "compose", "ssh"] as const satisfies readonly BedName[];
 
-type Asked = Pick<ClusterSpec, "system" | "level" | "dr" | "vms">;
+type Asked = Pick<ClusterSpec, "system" | "level" | "dr" | "vms" | "options">;
 
 interface Feature {
   readonly label: string;
@@ -33,7 +33,8 @@ export const FEATURES = {
   vms: {
     label: "several VMs",
     phrase: "in several VMs",
-    isUsedBy: ({ vms = [] }) => vms.length > 1,
+    isUsedBy: ({ vms, options }) =>
+      [vms, options?.["vms"]].some((list) => Array.isArray(list) && list.length > 1),
   },
 } as const satisfies Record<string, Feature>;
 

@@ -91,6 +91,13 @@ export class Peek {
     return this.#host.checksums.ofVolume(volume);
   }
 
+  /** By block address. It includes every complete write of the running VM, on whichever disk. */
+  guestChecksumsOf(volume: VolumeId): ArrayLike<number> {
+    const { vm } = this.#host;
+    const detached = vm.kind === "running" ? vm.detachedSums?.get(volume) : undefined;
+    return detached ?? this.checksumsOf(volume);
+  }
+
   /** The blocks that are known to fail their checksum. */
   get corrupt(): Pick<HostState["corrupt"], "count" | "list"> {
     return this.#host.corrupt;

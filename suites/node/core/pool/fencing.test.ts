@@ -9,7 +9,7 @@ import t from "tap";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
 import type { PoolEffect } from "../../../../node/core/pool/contract.ts";
 import { Membership, survivors } from "../../../../node/core/pool/membership.ts";
-import type { Claim, PoolState, Read, Write } from "../../../../node/core/pool/messages.ts";
+import type { Claim, DiskAccess, PoolState, Write } from "../../../../node/core/pool/messages.ts";
 import { RemoteDisk } from "../../../../node/core/pool/remote-disk.ts";
 import { SharedDisk } from "../../../../node/core/pool/shared-disk.ts";
 import { Storage } from "../../../../node/core/pool/storage.ts";
@@ -42,7 +42,11 @@ function startDisk(page: Page = BLANK): {
   heartbeat: (host: string, held: Claim | null, now: number) => unknown;
 } {
   const effects: PoolEffect[] = [];
-  const disk = new SharedDisk(vm, page, { effects, expiry: 100, now: 0 });
+  const disk = new SharedDisk(
+    vm,
+    { page, sums: new Map() },
+    { readsDisk: false, effects, expiry: 100, now: 0 },
+  );
   return {
     disk,
     effects,
@@ -126,7 +130,7 @@ await t.test("restarted storage honours the last lease, and then rejects its tok
 });
 
 await t.test("a host reads a large image in parts and writes one flush at a time", async (t) => {
-  const sent: (Read | Write)[] = [];
+  const sent: DiskAccess[] = [];
   const { token } = write("a", 1);
   const disk = new RemoteDisk(vm, token, (request) => sent.push(request));
   const reply = (request: number, length = 0): unknown =>

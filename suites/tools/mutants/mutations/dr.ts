@@ -40,4 +40,26 @@ export const DR_MUTATIONS: readonly Mutation[] = [
       },
     ],
   },
+  {
+    name: "DR: a read for the catch-up misses a newer write",
+    rule: "DR9",
+    beyondPlans: {
+      why: "The simulator has no native guest there",
+      suite: "suites/node/native/site-machine.test.ts",
+    },
+    edits: [
+      { file: "node/native/site-machine.ts", find: "newer?.get(lba) ?? data", replace: "data" },
+    ],
+  },
+  {
+    name: "DR: a site is active before its program serves",
+    rule: "DR10",
+    beyondPlans: {
+      why: "The simulator has no native guest there",
+      suite: "suites/node/native/site-machine.test.ts",
+    },
+    edits: [
+      { file: "node/native/site-machine.ts", find: "() => guest.isServing", replace: "() => true" },
+    ],
+  },
 ];

@@ -8,7 +8,7 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pool/shared-disk.ts",
-        find: "if (!sameToken(access.token, this.#page.gen)) {",
+        find: "  if (!sameToken(access.token, this.#page.gen)) {",
         replace: "if (this.#page.gen === null) {",
       },
     ],
@@ -58,5 +58,35 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
       why: "A partition must coincide with one-way loss on a storage link",
       suite: "suites/node/core/pool/fencing.test.ts",
     },
+  },
+  {
+    name: "pool: a guest's read overtakes its write",
+    rule: "HA9",
+    beyondPlans: {
+      why: "The simulator has no native guest there",
+      suite: "suites/node/core/pool/programs.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/pool/remote-disk.ts",
+        find: " || read.after > this.completed",
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "pool: a route outlasts the storage lease",
+    rule: "HA10",
+    beyondPlans: {
+      why: "The simulator has no native guest there",
+      suite: "suites/node/core/pool/programs.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/pool/host.ts",
+        find: "this.#membership.leaseUntil :",
+        replace: "Infinity :",
+      },
+    ],
   },
 ];

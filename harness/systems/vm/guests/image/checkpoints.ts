@@ -36,6 +36,8 @@ export function refuseUnfitForCheckpoints(name: string, spec: ClusterSpec): void
   const inLockstep = "Use a WebAssembly guest, such as sqlite, which runs in lockstep.";
   if (release === "compared") refuse("release: compared", ONE_MACHINE, inLockstep);
   if (mismatch === "stop") refuse("mismatch: stop", ONE_MACHINE, inLockstep);
+  if (spec.dr !== undefined)
+    refuse("a recovery site", "a checkpoint does not include the site's journal", "Use --level 2.");
   const memoryMB = Number(options["memoryMB"] ?? 0);
   if (memoryMB > MEMORY_MB_MAX) {
     const why = `checkpoints are tested up to ${MEMORY_MB_MAX} MB`;

@@ -15,12 +15,8 @@ const NOT_DETERMINISTIC = "a native program is not deterministic, so it cannot r
 const VOLUME_BLOCKS_MIN = 4_096;
 
 const REFUSALS: Refusals = {
-  level1: { why: "only a pair's hosts mount volumes", instead: "Use Level 2, or --guest sqlite." },
   level3: { why: NOT_DETERMINISTIC, instead: "Use Level 2, a VM image or --guest sqlite." },
-  dr: {
-    why: "only a WebAssembly machine ships its writes there",
-    instead: "Use a pair at two sites, or --guest sqlite.",
-  },
+
   vms: {
     why: "a switch forwards clients to one native program",
     instead: "Use one VM, or --guest sqlite.",
@@ -53,7 +49,7 @@ export function recordedNative(name: string): GuestDefinition {
     probePeriodMs: 10,
     unsupported: {
       migrate: "a host cannot copy a native program's memory; switch-over reboots it on the peer",
-      level: NOT_DETERMINISTIC,
+      level: `${NOT_DETERMINISTIC}, and its volume does not move between a pair and a pool`,
       "memory-bitflip": "the host has no access to a native program's memory",
     },
     validate: (spec) => refuseUnfit(name, spec),

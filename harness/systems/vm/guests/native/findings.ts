@@ -10,6 +10,7 @@ import { checkpointCost } from "../../../../check/native/checkpoint-cost.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../../../check/native/guest-start.ts";
+import { guestStarts } from "../../../../check/native/guest-starts.ts";
 import { checkMirror } from "../../../../check/native/mirror.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
 import { baselineOf } from "../../../../check/recovery/site-probes.ts";
@@ -67,7 +68,7 @@ function describeWritesAtRisk(
   writes: readonly AcknowledgedWrite[],
   events: SystemRecord["events"],
 ): readonly string[] {
-  const [, ...reboots] = eventsNamed(events, "vm").filter(({ state }) => state === "booting");
+  const [, ...reboots] = guestStarts(events);
   const bootedAt = reboots.at(-1)?.at;
   const checked = writes.filter(isChecked);
   if (bootedAt === undefined || checked.length === 0) return [];

@@ -1,0 +1,31 @@
+import { dirname, join } from "node:path";
+import type { NativeFile } from "../../../../node/ports/process-file.ts";
+import type { AdapterOptions } from "../../adapter/adapter.ts";
+import { nativeFileOf } from "../guests/native/host-file.ts";
+import { layerDirOf } from "../guests/native/host-layer.ts";
+import { isolate } from "../guests/native/isolation.ts";
+import { configuredGuestOf } from "../guests/registry.ts";
+import type { FileBase, FileContext } from "./run-files.ts";
+
+/**
+ * Configures a native guest: an ordinary program, such as PostgreSQL, that a host runs. It listens
+ * on its host's own address, so all hosts can use one port.
+ */
+export function nativeOf(
+  name: string,
+  base: FileBase,
+  { spec, env }: FileContext,
+): NativeFile | undefined {
+  const { program, imageBytes, checkpoints } = configuredGuestOf(spec);
+  if (program === undefined) return undefined;
+  const runDir = dirname(base.logFile);
+  const layerDir = layerDirOf(dirname(base.secretFile), name);
+  const isolation = isolate(program, { layerDir, runDir, env });
+  const logFile = join(runDir, `${name}.guest.log`);
+  const host = { address: base.control.address, logFile, env, isolation };
+  return {
+    ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
+    imageBytes,
+    checkpoints,
+  };
+}

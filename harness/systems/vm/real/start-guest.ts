@@ -1,0 +1,162 @@
+/**
+ * The part of a real cluster's start that depends on its guest, for the pair and the pool. A native
+ * guest needs tools, time to install itself, and a check of its file system at the end.
+ */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { STORAGE } from "../../../../node/core/pool/contract.ts";
+import type { Members } from "../../../bed/local/address-plan.ts";
+import { blankDisk, openFileDisk } from "../../../bed/local/file-disk.ts";
+import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
+import { nameOf } from "../../../check/events.ts";
+import { fsckCopy } from "../../../check/native/e2fsck.ts";
+import { guestStarts } from "../../../check/native/guest-starts.ts";
+import { RECOVERY_HOST } from "../../../record/dr.ts";
+import type { RunEvent } from "../../../record/types.ts";
+import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import { installedVersion } from "../../adapter/programs.ts";
+import { requireCheckpointTools } from "../guests/image/checkpoints.ts";
+import { accelerator, EMULATED_PROCESSOR } from "../guests/image/qemu.ts";
+import type { HostedProgram } from "../guests/native/contract.ts";
+import { requireDataFits } from "../guests/native/data-folder.ts";
+import { requireInstalled, START_TIMEOUT_MS } from "../guests/native/host-file.ts";
+import { configuredGuestOf, isCheckpointed } from "../guests/registry.ts";
+import { withLinkLoops } from "./guest-route.ts";
+import { withCleanStop, withLayers } from "./isolated-guest.ts";
+import type { Nodes } from "./nodes.ts";
+import type { RealOptions } from "./start-nodes.ts";
+
+interface Started<Whole> {
+  readonly rig: Whole;
+  readonly nodes: Nodes;
+  /** The processes whose disks now hold the guest's file system. */
+  readonly copies: () => readonly string[];
+}
+
+/** Adds the links that a guest with its own network needs. */
+export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
+  const hasRoute = configuredGuestOf(spec).program !== undefined && !isCheckpointed(spec);
+  return hasRoute ? withLinkLoops(members) : members;
+}
+
+/** A cluster that has not begun a boot by then is blocked, which its caller reports. */
+const BOOT_BEGINS_US = 10_000_000;
+/** The host's own start timeout must expire first, since it knows the reason. */
+const MARGIN_MS = 30_000;
+
+/**
+ * Starts a cluster. Waits until a native guest serves, so that no later deadline has to allow for
+ * its installation.
+ *
+ * @throws HarnessError SERVER_NOT_FOUND; GUEST_NOT_STARTED, after stopping everything
+ */
+export async function startWithGuest<Whole extends Rig>(
+  spec: ClusterSpec,
+  options: RealOptions,
+  start: () => Promise<Started<Whole>>,
+): Promise<Whole> {
+  const { env, signal, onProgress } = options;
+  const { program, imageBytes } = configuredGuestOf(spec);
+  if (program === undefined) return (await start()).rig;
+  if (program.folders !== undefined)
+    await requireDataFits(program.folders, spec.volumeBlocks, options);
+  const isImage = imageBytes !== undefined;
+  const version = await (isImage ? installedVersion : requireInstalled)(program, env);
+  if (isCheckpointed(spec)) requireCheckpointTools(env);
+  const started = await start();
+  const { nodes } = started;
+  const rig = program.folders === undefined ? started.rig : isolated(started, options);
+  const processor = isCheckpointed(spec) ? "tcg" : accelerator();
+  const mount = isImage ? processor : mounterHere();
+  const how = `${mount === "kvm" ? "KVM" : "emulated"}${isCheckpointed(spec) ? ", checkpointed" : ""}`;
+  const shown = isImage ? `on QEMU ${version} (${how})` : version;
+  const data = program.folders && { data: program.folders.dataDir };
+  try {
+    rig.report("guest", {
+      name: program.name,
+      version: shown ?? null,
+      mount,
+      ...data,
+      ...(isCheckpointed(spec) && { isCheckpointed: true }),
+    });
+    onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
+    if (isImage) onProgress?.(`its console goes to ${join(nodes.bed.real.runDir, "*.guest.log")}`);
+    await untilServing(started, program, signal);
+  } catch (error: unknown) {
+    await rig.teardown();
+    throw error;
+  }
+  // A VM image's file systems belong to its own operating system, so they get no fsck.
+  if (isImage) return rig;
+  return withFsck({ ...started, rig }, withSystemFolders(env["PATH"]), mount !== "loop");
+}
+
+function isolated<Whole extends Rig>({ rig, nodes }: Started<Whole>, options: RealOptions): Whole {
+  const layered = withLayers(rig, nodes);
+  return options.isKept === true ? withCleanStop(layered, nodes, options) : layered;
+}
+
+function withFsck<Whole extends Rig>(
+  { rig, nodes, copies }: Started<Whole>,
+  path: string,
+  isUnjournaled: boolean,
+): Whole {
+  const scratch = join(nodes.bed.real.privateDir, "fsck.img");
+  const check = async (host: string): Promise<void> => {
+    const file = nodes.files.disks.get(host) ?? "";
+    // A blank disk has no file before its host starts on it.
+    const disk = existsSync(file) ? openFileDisk(host, file) : blankDisk(host);
+    try {
+      const isOnlyCopy = host === STORAGE;
+      rig.report("fsck", {
+        host,
+        ...(await fsckCopy(disk, { scratch, path, isUnjournaled, isOnlyCopy })),
+      });
+    } finally {
+      disk.close();
+    }
+  };
+  return {
+    ...rig,
+    async audit(name: string) {
+      if (name !== "divergence-at-end") return;
+      await rig.audit?.(name);
+      for (const host of copies()) await check(host);
+    },
+  };
+}
+
+const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
+
+async function untilServing(
+  { rig, nodes }: Started<Rig>,
+  { name, startTimeoutMs = START_TIMEOUT_MS }: HostedProgram,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const find = (state: string): RunEvent | undefined =>
+    rig.events().find((event) => event.what === "vm" && event.state === state);
+  const until = (withinUs: number, isMet: () => boolean): Promise<boolean> =>
+    rig.waitFor(() => signal?.aborted === true || isMet(), rig.now() + withinUs);
+  const isOver = (): boolean =>
+    find("trapped") !== undefined ||
+    guestStarts(rig.events(), rig.drStatus !== undefined).length > 0;
+  if (await until(BOOT_BEGINS_US, () => find("booting") !== undefined))
+    await until(1_000 * (startTimeoutMs + MARGIN_MS), isOver);
+  signal?.throwIfAborted();
+  const trapped = find("trapped");
+  if (trapped === undefined) return;
+  const why = String(trapped["why"]);
+  const log = join(
+    nodes.bed.real.runDir,
+    `${nameOf(trapped.source, "host") ?? RECOVERY_HOST}.guest.log`,
+  );
+  const hint = why.endsWith(" is full")
+    ? `Raise topology.volumeBlocks, or give ${name} less data.`
+    : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;
+  const isEmulated = rig.events().some((event) => event.what === "guest" && event.mount === "tcg");
+  throw new HarnessError("GUEST_NOT_STARTED", why, {
+    hint: isEmulated ? `${hint} ${EMULATED_PROCESSOR}` : hint,
+  });
+}

@@ -1,0 +1,30 @@
+import type { Entry, MachineResult } from "../core/machine/entry.ts";
+
+/** One boot of a native guest, as node/io/native-client.ts drives it. */
+export interface Program {
+  /** It is ready for clients, and has not failed. */
+  readonly isServing: boolean;
+  start(): Promise<void>;
+  run(entries: readonly Entry[]): MachineResult;
+  /** @param completed every write up to this number is complete */
+  settle(completed: number): void;
+  /** Asks the host to call `run`. */
+  wake(): void;
+  setFrozen(isFrozen: boolean): void;
+  /** Writes back its page cache, if the host can reach that. */
+  flush(done: () => void): void;
+  /** Kills it. The next run reports a trap. */
+  fail(why: string): void;
+  /** Resolves once its processes are gone. */
+  stop(): Promise<void>;
+}
+
+/** The parts of a result that stay empty, because clients bypass the host. */
+export const NO_TRAFFIC = {
+  outputs: [],
+  receives: [],
+  ended: [],
+  timerAt: null,
+  chains: [],
+  pages: [],
+} as const satisfies Partial<MachineResult>;
