@@ -56,10 +56,14 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
     rig.now() + 1_000 * (spec.calmMs + Math.min(withinMs, readyMsOf(spec))),
   );
   let partialBaselines = 0;
+  let measuredAt: Micros | null = null;
   let health = await measure(run, deadline);
   if (health !== "healthy")
     onProgress(`warming up for up to ${withinMs / 1_000} s, until the service is steady`);
   for (; health !== "healthy"; health = await measure(run, deadline)) {
+    // A violated invariant stops the simulator's clock. The verdict reports it.
+    if (rig.now() === measuredAt) break;
+    measuredAt = rig.now();
     if (rig.now() >= deadline) throw await noBaseline(run, health, withinMs);
     partialBaselines = health === "cold" ? 0 : partialBaselines + 1;
     const isLasting = partialBaselines >= PARTIAL_BASELINES_MAX;

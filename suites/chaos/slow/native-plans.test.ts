@@ -1,0 +1,37 @@
+/** Random plans with the simulator's stand-ins for a native program and for a checkpointed VM. */
+import t from "tap";
+import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
+import { sized } from "../../support/size.ts";
+import { commandHere } from "../cli/here.ts";
+
+const LONG = { timeout: 1_200_000 };
+t.setTimeout(LONG.timeout);
+
+await t.test("the plans pass at both levels", LONG, async (t) => {
+  const cwd = t.testdir();
+  // These once ended a resync under the guest without telling its source.
+  const once = sized<readonly number[]>({
+    small: [5_026],
+    full: [5_026, 5_074, 5_100, 5_108, 5_131],
+  });
+  for (const flags of [...once.map((seed) => `--seed ${seed}`), "--level 3 --seed 1"]) {
+    const { status, out } = await commandHere(cwd, "run", "swarm/native", ...flags.split(" "));
+    t.equal(status, 0, flags, { out });
+  }
+});
+
+await t.test("a simulation that stops before its baseline still ends", async (t) => {
+  const phases: string[] = [];
+  const status = { isSteady: false, failures: 0, replies: 0, fastestUs: null, periodUs: 1 };
+  const phase = async (name: string): Promise<void> => {
+    if (phases.push(name) > 10) throw new Error("it keeps measuring");
+  };
+  const run = {
+    rig: { now: () => 5, waitFor: async () => false },
+    load: { spec: { warmUpMs: 100, calmMs: 100 } },
+    workload: { phase, probeStatus: () => status },
+    onProgress: () => undefined,
+  };
+  await takeBaseline(run as unknown as Parameters<typeof takeBaseline>[0], 0);
+  t.equal(phases.at(-1), "fault");
+});
