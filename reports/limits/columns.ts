@@ -65,7 +65,10 @@ export function lossColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
     group("downtime", { ms: (point) => whole(point.downtimeMs) }),
     group("resync", { ms: (point) => whole(point.resyncMs) }),
     group("lost", { writes: (point) => whole(point.lostWrites) }),
-    group("divergent", { blocks: (point) => whole(point.divergentBlocks) }),
+    group("divergent", {
+      peak: (point) => whole(point.peakBlocks ?? null),
+      end: (point) => whole(point.divergentBlocks),
+    }),
     group("false", { failovers: (point) => whole(point.falseFailovers) }),
   ];
 }

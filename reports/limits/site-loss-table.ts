@@ -7,6 +7,7 @@
  * the points of one level.
  */
 
+import { counted } from "../model/format.ts";
 import { describeAsGiven } from "./answer.ts";
 import { nearestFirst } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
@@ -46,9 +47,13 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   };
   const row = (name: string, points: readonly Point[] = [], flag = ""): readonly string[] => {
     const point = pointOf(points);
-    if (point === undefined) return [name, `not measured${flag}`, "", ""];
+    if (point === undefined) return [name, `not measured${flag}`, "", "", ""];
     const place = asked === null ? `, at ${describeAsGiven(point.setRttMs, sweep)}` : "";
-    return [name + place, ...cellsOf(point)];
+    return [
+      name + place,
+      ...cellsOf(point),
+      point.peakBlocks === undefined ? "not measured" : counted(point.peakBlocks, "block"),
+    ];
   };
   // A native guest, an ordinary program such as PostgreSQL, has Level 3 only in a VM image.
   const isNative = sweep.guest?.isNative === true;
@@ -65,10 +70,11 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
       `Typical ${sweep.measurements.some(({ requests }) => requests) ? "request" : "write"} (${bedSourceOf(sweep)})`,
       `Downtime (${bedSourceOf(sweep)}${describeBoot(sweep)})`,
       "Confirmed writes lost",
+      "Peak divergence",
     ],
     rows:
       sweep.system === undefined
-        ? [...levels, ...(isNative ? [] : [row("Asynchronous copy", dr, advice)])]
+        ? [...levels, row("Asynchronous copy", dr, advice)]
         : [row(subjectOf(0, sweep), curves[0]?.points)],
   };
 }

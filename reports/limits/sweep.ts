@@ -168,6 +168,8 @@ const samplesSchema = v.object({
   falseFailovers: amount,
   lostWrites: v.nullable(amount),
   divergentBlocks: v.nullable(amount),
+  /** The most blocks in which the copies differed during the site loss. */
+  peakBlocks: v.optional(amount),
   /** Only on the DR curve. */
   dr: v.optional(v.object({ lagP95Ms: v.nullable(amount), rpoMs: v.nullable(amount) })),
   /** Why the pair did not complete the experiment. Later figures are then null. */

@@ -1,11 +1,13 @@
-/** Fits the cluster of a sweep to a VM image. */
+/** Fits the cluster of a sweep to a native guest. */
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { withGuestDefaults } from "../../plan/topology.ts";
 
-/** An image needs a volume that holds its disk, and the failure timeout that `run` gives it. */
-export function withImageDefaults(spec: ClusterSpec): ClusterSpec {
-  if (guestOf(spec).imageBytes === undefined) return spec;
+/** It gets the volume that `run` gives it. An image also needs that failure timeout. */
+export function withNativeDefaults(spec: ClusterSpec): ClusterSpec {
+  const { program, imageBytes } = guestOf(spec);
+  if (program === undefined) return spec;
   const { volumeBlocks: _usual, ...rest } = spec;
-  return withGuestDefaults(rest, spec);
+  const fitted = withGuestDefaults(rest, spec);
+  return imageBytes === undefined ? { ...spec, volumeBlocks: fitted.volumeBlocks } : fitted;
 }

@@ -45,6 +45,8 @@ export function addFigures(
   point.downtimeMs =
     recovery.findLast(({ fault }) => fault === recovery[0]?.fault)?.interruptionMs ?? null;
   if (isJudged("durability")) point.lostWrites = (point.lostWrites ?? 0) + lost.acknowledged;
+  if (point.downtimeMs !== null && divergence.peakBlocks !== undefined)
+    point.peakBlocks = divergence.peakBlocks;
   if (dr !== undefined) {
     point.dr = { lagP95Ms: dr.lagMs.p95, rpoMs: dr.promotions[0]?.rpoMs ?? null };
   } else if (has(rig, "disks") && isJudged("divergence")) {

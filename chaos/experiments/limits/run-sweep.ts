@@ -11,7 +11,7 @@ import { isOnCurve, meets } from "./decision/limit.ts";
 import { objectivesOfStretch } from "./decision/link-decision.ts";
 import type { Method } from "./experiment.ts";
 import { saveSweep } from "./folder.ts";
-import { withImageDefaults } from "./image-defaults.ts";
+import { withNativeDefaults } from "./native-defaults.ts";
 import { type Job, PointRunner, type SweepRun } from "./point-runner.ts";
 import { resyncSpecOf } from "./resync-trial.ts";
 import { nextRtt } from "./search.ts";
@@ -151,7 +151,7 @@ class Sweeper {
   #specOf(level: number, sites?: Sites): ClusterSpec {
     const { topology } = planOf({ seed: this.#sweep.seed, level: level === 3 ? 3 : 2 });
     const { system, description } = this.#run.settings;
-    return withImageDefaults({
+    return withNativeDefaults({
       ...topology,
       ...sites,
       ...system,

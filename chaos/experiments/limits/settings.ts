@@ -38,7 +38,7 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
-import { withImageDefaults } from "./image-defaults.ts";
+import { withNativeDefaults } from "./native-defaults.ts";
 import { CLIENTS_MAX, parseObjective } from "./objectives.ts";
 import { OPERATIONS_MAX, parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
 import { offeredBy } from "./workload-requests.ts";
@@ -106,14 +106,14 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   const isRange = (rangeOf(flags) ?? "..").includes("..");
   // For such a question, the HTML report compares Level 2, Level 3 and disaster recovery.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
-  const canDr = hasCapability(system, "pair") && !isNative && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
+  const canDr = hasCapability(system, "pair") && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
   const imageBootMs = guestOf(flags).imageBytes === undefined ? 0 : (guestOf(flags).bootMs ?? 0);
   const sites = rtts.map((rtt) => sitesAt(rtt, flags));
   return {
     system,
     sites,
     timeoutMs: timeoutOf(
-      withImageDefaults({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system }),
+      withNativeDefaults({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system }),
     ),
     timeLimitMs:
       flags.timeLimit ??
@@ -130,7 +130,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
       }
     },
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
-    hasDr: flags.withDr === true || (isQuestion && canDr && flags.level === undefined),
+    hasDr: flags.withDr === true || (isQuestion && canDr && !isNative && flags.level === undefined),
     method,
     description: { ...description, canDr },
   };
