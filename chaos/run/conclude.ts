@@ -11,8 +11,8 @@ import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { encodeError, HarnessError } from "../../harness/support/errors.ts";
-import type { MachineWatch } from "../../harness/support/machine.ts";
-import { wasStarved } from "../../harness/support/starvation.ts";
+import { type MachineWatch, stallsIn } from "../../harness/support/machine.ts";
+import { wasOnlyStalled, wasStarved } from "../../harness/support/starvation.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { rateOf } from "../plan/rate.ts";
@@ -99,9 +99,17 @@ export async function allowForStarvation(
   const history = historyOf(rig, record);
   if (history.failure !== null) return verdict;
   const hasFallenBehind = fellBehind(evidenceOf(plan, history.lines, record.events()));
-  const why = await wasStarved(machine.stop(), { hasFallenBehind, removeSystem });
+  const reading = machine.stop();
+  const why = await wasStarved(reading, { hasFallenBehind, removeSystem });
   if (why === null) return verdict;
-  record.add({ at: record.events().at(-1)?.at ?? 0, source: "harness", what: "starved", why });
+  const timed = wasOnlyStalled(reading) ? { stallsMs: stallsIn(reading) } : {};
+  record.add({
+    at: record.events().at(-1)?.at ?? 0,
+    source: "harness",
+    what: "starved",
+    why,
+    ...timed,
+  });
   return { ...verdict, ...judge(evidenceOf(plan, history.lines, record.events())) };
 }
 

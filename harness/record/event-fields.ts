@@ -89,7 +89,8 @@ interface HarnessEvents {
     isUnsteady?: boolean;
   };
   /** The machine withheld CPU time during the fault phase. */
-  starved: { why: string };
+  /** `stallsMs` counts from the start of the fault phase. */
+  starved: { why: string; stallsMs?: readonly (readonly [from: number, to: number])[] };
   /** An estimate of what the nodes of a site must add to their clock to get the controller's. */
   "site-clock": { site: string; nodes: readonly string[]; offsetUs: number; errorUs: number };
   /** The real link between two sites carried nothing, and no fault was the cause. */

@@ -113,3 +113,15 @@ export function watchMachine(timerMs = TIMER_MS, times: () => CpuTimes = cpuTime
     },
   };
 }
+
+/** When a watch with the usual timer missed a whole tick, in milliseconds from its start. */
+export function stallsIn({
+  latesMs,
+}: Pick<MachineReading, "latesMs">): readonly (readonly [from: number, to: number])[] {
+  let tickedAt = 0;
+  return latesMs.flatMap((lateMs) => {
+    const from = tickedAt;
+    tickedAt += TIMER_MS + lateMs;
+    return lateMs > TIMER_MS ? [[from, tickedAt] as const] : [];
+  });
+}

@@ -76,6 +76,11 @@ export async function wasStarved(
   return `its cores were busy, and other work takes ${percent(takenShare)} of their time`;
 }
 
+/** The evidence is stalls at known times, and not a shortage that lasts. */
+export function wasOnlyStalled({ stealShare, stallShare }: MachineReading): boolean {
+  return stealShare < WITHHELD_SHARE && stallShare >= WITHHELD_SHARE;
+}
+
 export interface Noise {
   readonly cores: number;
   /** Cores that other work left unused. */

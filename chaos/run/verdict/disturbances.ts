@@ -1,6 +1,7 @@
 /** Finds what disturbed a test, and when. excuses.ts decides which failures that explains. */
 
 import { faultsOf, healedAt } from "../../../harness/check/events.ts";
+import { phaseStart } from "../../../harness/check/operations.ts";
 import { solePeriods, unbroken } from "../../../harness/check/pair/sole-periods.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import type { Gap } from "../../../harness/check/recovery/gaps.ts";
@@ -42,14 +43,19 @@ export function disturbancesIn(evidence: Evidence): readonly Disturbance[] {
 }
 
 /**
- * Without CPU time, replies come late and hosts take each other for dead. The machine is measured
- * over the whole fault phase.
+ * Without CPU time, replies come late and hosts take each other for dead. A lasting shortage is
+ * measured over the whole fault phase, and stalls one by one.
  */
-export function starvationIn({ events }: Evidence): Disturbance | undefined {
+export function starvationIn({ plan, lines, events }: Evidence): Disturbance | undefined {
   const [starved] = eventsNamed(events, "starved");
   if (starved === undefined) return undefined;
   const why = `the machine was starved: ${starved.why}`;
-  return { excuse: "starved", why, spans: THROUGHOUT, explains: ["time", "outcome"] };
+  const onRunClock = (ms: number): number => (phaseStart(lines, "fault") ?? 0) + 1_000 * ms;
+  const stalls = starved.stallsMs?.map(([from, to]) => ({
+    from: onRunClock(from),
+    to: onRunClock(to + failoverMsOf(plan.topology)),
+  }));
+  return { excuse: "starved", why, spans: stalls ?? THROUGHOUT, explains: ["time", "outcome"] };
 }
 
 /** An outage of the link between the user's own sites is a fault that the plan does not have. */
