@@ -66,11 +66,11 @@ async function backlogRows(bench: Bench, cluster: Cluster): Promise<readonly Row
   const client = await login(cluster);
   const outage = await cluster.inject({ fault: "refuse-link", on: "dr", channels: ["wan"] });
   bench.say(`recovery-site: writing ${BACKLOG_MB} MB`);
-  // Each megabyte of rows also writes one of the log.
+  // The table goes to the disk with the checkpoints that its log causes.
   await client.query(
-    `CREATE TABLE bulk AS SELECT id, repeat('x', 980) FROM generate_series(1, ${500 * BACKLOG_MB}) id`,
+    `CREATE TABLE bulk AS SELECT id, repeat('x', 980) FROM generate_series(1, ${1_000 * BACKLOG_MB}) id`,
   );
-  await client.query("CHECKPOINT");
+
   await client.end();
   await outage.heal();
   bench.say("recovery-site: catching up");
