@@ -36,10 +36,7 @@ const FUA = 1;
 /** The protocol's default limit for one payload. */
 const PAYLOAD_MAX = 32 * 1_024 * 1_024;
 
-/**
- * Yields the number of bytes that it needs next, which are valid until it yields again. Returns
- * when the connection must end.
- */
+/** Yields the number of bytes that it needs next. Returns when the connection must end. */
 type Reader<Result = void> = Generator<number, Result, Buffer>;
 
 /** Serves one client until it disconnects or breaks the protocol. */
@@ -48,18 +45,10 @@ export function serveNbd(socket: Duplex, device: NbdDevice): void {
   let wanted = reader.next();
   let chunks: Buffer[] = [];
   let length = 0;
-  // Allocating a buffer for each large payload would cost more than filling it.
-  let joined = Buffer.alloc(0);
-  const join = (): Buffer => {
-    if (joined.length < length) joined = Buffer.allocUnsafe(length);
-    let at = 0;
-    for (const chunk of chunks) at += chunk.copy(joined, at);
-    return joined.subarray(0, length);
-  };
   socket.on("error", () => socket.destroy());
   const advance = (): void => {
     if (wanted.done === true || length < wanted.value) return;
-    let rest = chunks.length === 1 && chunks[0] ? chunks[0] : join();
+    let rest = chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks);
     while (wanted.done !== true && rest.length >= wanted.value) {
       const piece = rest.subarray(0, wanted.value);
       rest = rest.subarray(wanted.value);
@@ -128,8 +117,8 @@ function* transmit(socket: Duplex, device: NbdDevice): Reader {
     const flush = (): void => perform("flush", () => device.flush(reply));
     const isInside = offset + length <= device.size;
     if (command === COMMAND.write) {
-      const done = (head.readUInt16BE(4) & FUA) === 0 ? reply : flush;
       const bytes = yield length;
+      const done = (head.readUInt16BE(4) & FUA) === 0 ? reply : flush;
       if (isInside) perform("write", () => device.write(offset, bytes, done));
       else reply(NBD_ERROR.full);
     } else if (command === COMMAND.read && isInside)

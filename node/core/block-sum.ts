@@ -7,10 +7,7 @@
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "./units.ts";
 
 const WORD_SIZE = 4;
-const BLOCK_WORDS = BLOCK_SIZE / WORD_SIZE;
-/** A copy into one constant array costs less than the bounds checks that it saves. */
-const blockWords = new Int32Array(BLOCK_WORDS);
-const blockBytes = new Uint8Array(blockWords.buffer);
+const aligned = new Uint8Array(BLOCK_SIZE);
 
 /** The digest of an extent of zeros. */
 export const EMPTY_DIGEST = sumOfWords(
@@ -24,27 +21,24 @@ export const EMPTY_DIGEST = sumOfWords(
  * such pages have the same CRC-32 overall, so two different versions would compare equal.
  */
 export function sumOfBlock(block: Uint8Array): number {
-  blockBytes.set(block);
-  let hash = 0;
-  for (let at = 0; at < BLOCK_WORDS; at += 1) hash = mix(hash, blockWords[at] ?? 0);
-  return finish(hash, BLOCK_SIZE);
+  const isAligned = block.byteOffset % WORD_SIZE === 0;
+  if (!isAligned) aligned.set(block);
+  const { buffer, byteOffset } = isAligned ? block : aligned;
+  const count = BLOCK_SIZE / WORD_SIZE;
+  return sumOfWords(new Uint32Array(buffer, byteOffset, count), 0, count);
 }
 
 /** The checksum of the words from `first` up to but excluding `end`. */
 export function sumOfWords(words: Uint32Array, first: number, end: number): number {
   let hash = 0;
-  for (let at = first; at < end; at += 1) hash = mix(hash, (words[at] ?? 0) | 0);
-  return finish(hash, (end - first) * WORD_SIZE);
-}
-
-function mix(hash: number, word: number): number {
-  const scaled = Math.imul(word, 0xcc9e2d51 | 0);
-  const mixed = hash ^ Math.imul((scaled << 15) | (scaled >>> 17), 0x1b873593);
-  return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + (0xe6546b64 | 0)) | 0;
-}
-
-function finish(state: number, bytes: number): number {
-  let hash = state ^ bytes;
+  for (let at = first; at < end; at += 1) {
+    let word = Math.imul(words[at] ?? 0, 0xcc9e2d51);
+    word = Math.imul((word << 15) | (word >>> 17), 0x1b873593);
+    hash ^= word;
+    hash = (hash << 13) | (hash >>> 19);
+    hash = (Math.imul(hash, 5) + 0xe6546b64) | 0;
+  }
+  hash ^= (end - first) * WORD_SIZE;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

@@ -15,8 +15,6 @@ import type { NativeFile } from "../ports/process-file.ts";
 
 /** With this many cached blocks, a write waits for the host to take them. One mirrored batch. */
 const CACHE_BLOCKS = 256;
-/** Blocks that share one allocation, since collecting a buffer costs more than filling it. */
-const SLAB_BLOCKS = 16;
 const ZEROS = Buffer.alloc(BLOCK_SIZE);
 const INSTALLED = "installed\n";
 
@@ -48,7 +46,6 @@ export class MirroredVolume implements NbdDevice {
   readonly #taken = new Map<Lba, number>();
   /** Writes and flushes behind a write that must first read the rest of a block. */
   #waiting: Done[] | null = null;
-  #slab = new Uint8Array(0);
   readonly #fullWrites: Done[] = [];
   readonly #newFlushes: Done[] = [];
   readonly #flushing: { readonly upTo: number; readonly done: readonly Done[] }[] = [];
@@ -124,7 +121,7 @@ export class MirroredVolume implements NbdDevice {
       const lba = (offset + at) / BLOCK_SIZE;
       const data = blocks.subarray(at, at + BLOCK_SIZE);
       if (this.#isHole(lba) && ZEROS.equals(data)) continue;
-      const block = this.#cached.get(lba) ?? this.#newBlock();
+      const block = this.#cached.get(lba) ?? new Uint8Array(BLOCK_SIZE);
       block.set(data);
       this.#cached.set(lba, block);
     }
@@ -176,13 +173,6 @@ export class MirroredVolume implements NbdDevice {
     while ((this.#flushing[0]?.upTo ?? Number.POSITIVE_INFINITY) <= completed) {
       for (const done of this.#flushing.shift()?.done ?? []) done();
     }
-  }
-
-  #newBlock(): Uint8Array {
-    if (this.#slab.length === 0) this.#slab = new Uint8Array(SLAB_BLOCKS * BLOCK_SIZE);
-    const block = this.#slab.subarray(0, BLOCK_SIZE);
-    this.#slab = this.#slab.subarray(BLOCK_SIZE);
-    return block;
   }
 
   /** The volume is thin: a block that was never written reads as zeros on both hosts. */

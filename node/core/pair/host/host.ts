@@ -60,9 +60,8 @@ export function createHost(config: HostConfig): HostCore {
   };
 }
 
-/** These only add to the next batch of input or writes, which waits for the end of a burst. */
+/** These only add to the VM's next batch, which waits for the last event of a burst anyway. */
 function isQueuedInput(event: HostEvent): boolean {
-  if (event.kind === "peer-frame") return event.frame.body.kind === "write";
   if (event.kind !== "switch-frame") return false;
   return event.frame.kind === "client" || event.frame.kind === "taken";
 }
