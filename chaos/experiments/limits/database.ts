@@ -11,6 +11,8 @@ export interface DatabaseOptions {
   readonly isLockstep: boolean;
   /** The time of each statement, during which the log is free. */
   readonly processingMs: number;
+  /** The file system's journal commits compete with the log. Only the simulator samples that. */
+  readonly hasJournal: boolean;
 }
 
 interface Store {
@@ -32,6 +34,10 @@ const RECORD_BYTES = 32_768;
 /** A large flush on a thin link takes long, and sending it again would not help. */
 const FLUSH_TIMEOUT_MS = 15_000;
 
+/** By default, ext4 commits its journal this often, with a flush before and after its last block. */
+const JOURNAL_EVERY_US = 5_000_000;
+const JOURNAL_FLUSHES = 2;
+
 /** Returns the function that connects a client. The database runs while it has clients. */
 export function databaseOn(store: Store, options: DatabaseOptions): Store["dial"] {
   let database: Database | null = null;
@@ -48,6 +54,8 @@ class Database {
   readonly #clients = new Set<DialOptions>();
   readonly #waiting: Commit[] = [];
   #isFlushing = false;
+  #journalFlushesDue = 0;
+  #wasJournalLast = false;
 
   constructor(store: Store, options: DatabaseOptions) {
     this.#store = store;
@@ -56,6 +64,7 @@ class Database {
       for (const client of this.#clients) client.opened?.();
     };
     this.#guest = store.dial({ opened, timeoutMs: FLUSH_TIMEOUT_MS });
+    if (options.hasJournal && !store.clock.isReal) this.#scheduleJournal();
   }
 
   get hasClients(): boolean {
@@ -92,9 +101,38 @@ class Database {
     else this.#guest.invoke(method, args, done);
   }
 
+  #scheduleJournal(): void {
+    const { clock } = this.#store;
+    clock.after(JOURNAL_EVERY_US - (clock.now() % JOURNAL_EVERY_US), () => {
+      if (!this.hasClients) return;
+      this.#journalFlushesDue = JOURNAL_FLUSHES;
+      this.#flush();
+      this.#scheduleJournal();
+    });
+  }
+
+  /** The device takes one flush at a time, so the journal and the log take turns. */
   #flush(): void {
+    if (this.#isFlushing) return;
+    const isLogTurn = this.#wasJournalLast && this.#waiting.length > 0;
+    this.#wasJournalLast = this.#journalFlushesDue > 0 && !isLogTurn;
+    if (this.#wasJournalLast) this.#flushJournal();
+    else this.#flushLog();
+  }
+
+  #flushJournal(): void {
+    const { clock, logKey } = this.#store;
+    this.#isFlushing = true;
+    this.#journalFlushesDue -= 1;
+    this.#guest.invoke("write", [logKey, `journal ${clock.now()}`], () => {
+      this.#isFlushing = false;
+      this.#flush();
+    });
+  }
+
+  #flushLog(): void {
     const [first] = this.#waiting;
-    if (this.#isFlushing || first === undefined) return;
+    if (first === undefined) return;
     this.#isFlushing = true;
     const commits = this.#waiting.splice(0);
     const text = commits.map(({ value }) => value).join("");

@@ -128,7 +128,9 @@ export function loadOptionsOf(job: Method & Pick<PointJob, "spec">): LoadOptions
     valueBytes,
     isCompacted: guest === guestOf({}),
     ...(guest?.wasm === undefined && { writers: Math.max(0, ...clientCountsOf(objectives)) }),
-    ...(isDatabase === true && { database: { isLockstep: spec.level === 3, processingMs } }),
+    ...(isDatabase === true && {
+      database: { isLockstep: spec.level === 3, processingMs, hasJournal: job.rate !== undefined },
+    }),
   };
 }
 

@@ -22,18 +22,18 @@ type Question = readonly [
 
 /** A low rate gives few samples, so it is asked about the middle of its latencies. */
 const QUESTIONS: readonly Question[] = [
-  ["1 write, 2 reads", 40, 2.5, 50, 24],
-  ["2 reads, 2 writes", 50, 4, "avg", 24],
-  ["1 read, 1 write", 80, 5, "avg", 24],
-  ["3 reads, 1 write", 30, 20, 90, 14],
-  ["1 write, 4 reads", 100, 8, 75, 22],
-  ["2 writes, 3 reads, 10ms", 45, 22, 50, 14],
-  ["5 reads, 1 write", 70, 20, 95, 18],
-  ["3 writes, 1 read", 35, 50, 90, 10],
-  ["1 read, 1 write, 1 read, 1 write", 90, 25, 95, 16],
-  ["2 reads, 1 write", 55, 55, "avg", 10],
-  ["4 writes, 2 reads", 75, 50, 50, 10],
-  ["1 write, 1 read", 100, 50, 99, 24],
+  ["3 reads, 1 write", 50, 2, 50, 24],
+  ["1 read, 2 writes", 60, 4, "avg", 20],
+  ["1 write, 2 reads", 95, 5, "avg", 20],
+  ["2 reads, 1 write", 35, 20, 90, 12],
+  ["1 write, 3 reads", 85, 10, 75, 18],
+  ["3 writes, 2 reads, 20ms", 55, 20, 50, 12],
+  ["4 reads, 1 write", 65, 25, 95, 16],
+  ["2 writes, 2 reads", 30, 60, 75, 10],
+  ["2 reads, 1 write, 1 read, 1 write", 80, 30, 95, 16],
+  ["1 read, 1 write", 70, 45, 99, 25],
+  ["5 writes, 1 read", 100, 40, "avg", 10],
+  ["1 write, 2 reads", 90, 55, 99, 25],
 ];
 const TOLERANCE = 0.15;
 const CLOSE_WANTED = 10;
