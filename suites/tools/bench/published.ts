@@ -33,7 +33,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "question-time": { rows: /^`/, columns: QUESTION_TIME_COLUMNS },
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
-  native: { rows: /slope|pgbench|against/ },
+  native: { rows: /slope/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes|peak/ },
   "mirror-price": { rows: /pgbench|standby|nbdkit/ },
   "mirror-volume": { rows: /^(?!.* against )/ },

@@ -38,8 +38,8 @@ function errorTable(): string {
 /** The downtime, and what the protection costs in throughput. */
 function readmeFigures(): string {
   const tableOf = (name: string): string => readSection(name).replace(/^## .*\n+/, "");
-  const cost = tableOf("native")
+  const cost = tableOf("mirror-price")
     .replace("| Measurement |", "| The price: PostgreSQL's throughput on the mirror |")
-    .replaceAll(/^\|.*(slope|against unprotected).*\n/gm, "");
+    .replaceAll(/^\|.*nbdkit.*\n/gm, "");
   return `${tableOf("headline")}\n\n${cost}`;
 }
