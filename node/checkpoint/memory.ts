@@ -37,6 +37,17 @@ export class Memory {
     return this.#bytes.subarray(number * PAGE_BYTES, (number + 1) * PAGE_BYTES);
   }
 
+  /**
+   * Makes the operating system back the new pages of a change, and alters nothing. A boot's first
+   * checkpoint would otherwise take all its page faults in one step, and stall the host.
+   */
+  reserve(change: Buffer): void {
+    for (let at = 0; at < change.length; at += RUN_HEAD_BYTES + change.readUInt16LE(at + 6)) {
+      const page = change.readUInt32LE(at);
+      if (this.#isWritten[page] === 0) this.#bytes[page * PAGE_BYTES] = 0;
+    }
+  }
+
   /** @throws RangeError for a run outside the change or the memory */
   apply(change: Buffer): void {
     for (let at = 0; at < change.length; ) {

@@ -215,6 +215,7 @@ export class Replica {
       if (piece.subject === registers.copiedTo) registers.copiedTo = piece.value;
       return;
     }
+    if (piece.kind === "memory") this.memory.reserve(piece.body);
     // A former active host may have logged a part of a checkpoint.
     if (piece.kind === "begin") registers.partial = [];
     registers.partial.push(piece);
