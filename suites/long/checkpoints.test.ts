@@ -132,9 +132,18 @@ await t.test("control: a host that releases replies early loses numbers", NEEDS,
   t.teardown(() => cluster.close());
   const counter = new Counter(cluster);
   await counter.advance();
+  // The links then fail right after a reply, while the end of its checkpoint is still on its way.
+  await cluster.inject({
+    fault: "delay-link",
+    on: "active",
+    channels: ["alink"],
+    way: "out",
+    latencyMs: 500,
+  });
+  await counter.advance();
   const channels = ["alink", "mgmt", "quorum"] as const;
   await takeOver(cluster, (on) =>
-    cluster.inject({ fault: "blackhole-link", on, channels: [...channels] }),
+    cluster.inject({ fault: "refuse-link", on, channels: [...channels] }),
   );
   const stored = await storedCount(cluster);
   t.ok(stored > 0 && stored < counter.count, `${stored} of ${counter.count} are left`);
