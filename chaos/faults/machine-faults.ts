@@ -150,8 +150,8 @@ export const memoryBitflip = defineFault({
     const target = resolveHost(on, rig);
     const at = await rig.machines.flip(target, page * PAGE);
     if (at === null) {
-      throw new HarnessError("BAD_SCENARIO", `${target} has no VM in memory`, {
-        hint: "At Level 2, target the active host.",
+      throw new HarnessError("BAD_SCENARIO", `${target} has no VM in memory that allows this`, {
+        hint: "It needs a WebAssembly guest. At Level 2, target the active host.",
       });
     }
     const alert = (): StoredEvent<"alert"> | undefined =>

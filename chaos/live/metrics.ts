@@ -72,7 +72,11 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
       ),
   },
   vm_serving: ofVm("1 if a host runs the VM and the probe gets replies at some site.", isServing),
-  vm_redundant: ofVm("1 if another host is ready to take over.", ({ redundant }) => redundant),
+  vm_redundant: ofVm(
+    "1 if another host is ready to take over.", // A host that has ceded its right to continue alone is in sync, but cannot take over.
+    ({ redundant, hosts, active }) =>
+      redundant && !hosts.some(({ host, right }) => host !== active && right === "ceded"),
+  ),
   vm_level: ofVm("The protection level; 0 if unprotected.", ({ level }) => level ?? 0),
   divergence_blocks: ofVm(
     "Blocks of 4 KiB that differ between the copies.",

@@ -31,7 +31,7 @@ const VM: Phrases = {
 const RESYNC: Phrases = { started: "starts to resync its peer", done: "has resynced its peer" };
 
 const LOCKSTEP: Phrases = {
-  on: "runs the VM in lockstep with its peer",
+  on: "keeps the VM's memory in step with its peer",
   off: "leaves lockstep",
   took: "takes the VM over without a reboot",
 };

@@ -125,7 +125,7 @@ export function renderHosts(status: ClusterStatus): string {
   const active = faults.filter(({ state }) => state === "active");
   const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
   const hostText = (host: HostView): string =>
-    `${host.host} ${stateOf(host, status)}${runsVm(host, status) ? ", runs the VM" : ""}`;
+    `${host.host} ${stateOf(host, status)}${vmOn(host, status)}`;
   const states =
     vms.length > 1
       ? [
@@ -177,7 +177,7 @@ export function statusLines(
       "running",
     ].includes(derived ?? "");
     const state = paint(isGood ? "green" : "yellow", stateOf(view, status));
-    return head + state + (runsVm(view, status) ? ", runs the VM" : "");
+    return head + state + vmOn(view, status);
   });
   const others = status.others.map(({ name, alive }) => {
     const outage = outageWithAge(name, alive, status);
@@ -228,9 +228,10 @@ function stateOf({ host, alive, derived }: HostView, status: ClusterStatus): str
   return outageOf(host, alive, status) ?? stateName(derived ?? "starting");
 }
 
-function runsVm({ host, alive, runs }: HostView, status: ClusterStatus): boolean {
+function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus): string {
   const hasOneVm = status.pool === undefined && protectionLevelOf(status) !== null;
-  return hasOneVm && runs && outageOf(host, alive, status) === null;
+  if (!hasOneVm || !runs || outageOf(host, alive, status) !== null) return "";
+  return suspended ? ", its VM is suspended" : ", runs the VM";
 }
 
 /** The rows that a recovery site adds to `faultline status`. */

@@ -60,7 +60,7 @@ function addVmCommands(program: Command, shell: Shell, end: End): void {
     .description("Copy a running VM to the other host and keep it redundant.")
     .argument("<vm>", "VM name, as shown by faultline status")
     .addOption(
-      new Option("--level <n>", "2: mirrored disk; 3: lockstep").choices(["2", "3"]).default("2"),
+      new Option("--level <n>", "2: mirrored disk; 3: memory too").choices(["2", "3"]).default("2"),
     )
     .option("--wait", "show progress until the VM is redundant", false);
   onCluster(protect).action(async (vm, options) => {
@@ -81,7 +81,7 @@ function addVmCommands(program: Command, shell: Shell, end: End): void {
     .command("level")
     .description("Change a VM's level; to or from 1 restarts it.")
     .argument("<vm>", "VM name, as shown by faultline status")
-    .argument("<level>", "1: pool; 2: mirrored disk; 3: lockstep", parseLevel);
+    .argument("<level>", "1: pool; 2: mirrored disk; 3: memory too", parseLevel);
   onCluster(setLevel).action(async (vm, level, options) => {
     const { levelCommand } = await import("./operator-command.ts");
     end(await levelCommand(vm, level, options, shell));

@@ -80,6 +80,9 @@ const foldOf = eventFold<Folded>(
   }),
   (state, event) => {
     const { source, at } = event;
+    if (event.what === "vm" && event.state === "announced")
+      for (const [key, { code }] of state.raised)
+        if (code === "no-good-copy") state.raised.delete(key);
     if (event.what === "state") {
       const isPaired = ["duplex", "pre-elected", "joining"].includes(event.derived ?? "");
       state.paired[isPaired ? "add" : "delete"](source);

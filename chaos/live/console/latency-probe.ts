@@ -55,6 +55,7 @@ export function probesFor(
       const name = site === null ? vm : `${vm} from site ${site}`;
       const from = index === 0 ? "a" : "b";
       const probe = new LatencyProbe(name, rig, () => client.dial(from, vm), client.noun);
+      probe.pendingMax = client.pendingMax ?? Infinity;
       probe.target = { vm, site: from };
       return probe;
     }),
@@ -66,6 +67,7 @@ export class LatencyProbe {
   readonly series: LatencySeries;
   /** Null for a system without VMs. */
   target: { readonly vm: string; readonly site: SiteName } | null = null;
+  pendingMax = Infinity;
   readonly #rig: Timing;
   readonly #connect: () => SystemSession;
   #stop: (() => void) | undefined;
@@ -88,7 +90,7 @@ export class LatencyProbe {
     let lastSent = { at: 0, isPending: false };
     const stop = startTimetable(this.#rig.clientClock, this.series.periodMs * 1_000, () => {
       const isDue = 1_000 * (now() - lastSent.at) > PROBE_OVERDUE_MS - this.series.periodMs / 2;
-      if (lastSent.isPending && !isDue) return;
+      if ((lastSent.isPending && !isDue) || busyKeys.size >= this.pendingMax) return;
       const sent = { at: now(), isPending: true };
       lastSent = sent;
       let key = 0;
@@ -116,6 +118,8 @@ export class LatencyProbe {
 export interface ProbeClient {
   /** What one call is, in the console's words. */
   readonly noun: "write" | "request";
+  /** The most calls in flight. Each may need a login, which an emulated VM takes seconds for. */
+  readonly pendingMax?: number;
   readonly dial: (site: SiteName, vm?: string) => SystemSession;
 }
 
@@ -130,10 +134,13 @@ export function probeClientOf(
   spec: ClusterSpec,
   url: string | undefined,
 ): ProbeClient | undefined {
+  const { clientTimeoutMs: timeoutMs } = configuredGuestOf(spec);
+  const patience = timeoutMs === undefined ? {} : { timeoutMs };
+  const pace = timeoutMs === undefined ? {} : { pendingMax: 1 };
   if (url === undefined) {
     const offered = operationsOfSystem(spec) ?? operationsOfClient(configuredGuestOf(spec).client);
     if (!offered.includes("write")) return undefined;
-    return { noun: "write", dial: (site, vm) => rig.connect(site, {}, vm) };
+    return { noun: "write", dial: (site, vm) => rig.connect(site, patience, vm), ...pace };
   }
   const [first, second = first] = rig.tunnel === undefined ? (rig.clients?.() ?? []) : [];
   const from = (site: SiteName): Endpoint => ({
@@ -146,6 +153,6 @@ export function probeClientOf(
   const setting = { clock: rig.clientClock, target: from("a") };
   const file = traitsOf(url).requests?.open(setting);
   const dial = (site: SiteName): SystemSession =>
-    (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial();
-  return { noun: "request", dial };
+    (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial(patience);
+  return { noun: "request", dial, ...pace };
 }

@@ -141,7 +141,7 @@ export function findCluster(folder: string, name: string | null): ClusterFile {
   const what = name === null ? "no cluster runs" : `no cluster named ${name} runs`;
   const others = running === "" ? "" : `; there is ${running}`;
   throw new HarnessError("NO_CLUSTER", `${what}${others}`, {
-    hint: "Start one in another terminal: `faultline up`",
+    hint: 'Start one in another terminal: `faultline up`. It takes commands once it prints "is up".',
   });
 }
 

@@ -57,6 +57,10 @@ await t.test("a rule of the guide fires after a kill", { skip, timeout: 240_000 
   await pageWith(query("faultline_vm_redundant == 1 unless on () ALERTS"), "vm1");
   t.equal((await fetch(health)).status, 200);
 
+  await client.ask("fault", { fields: { fault: "kill-quorum", on: "q1" }, forMs: 4_000 });
+  await pageWith(metrics, 'faultline_vm_redundant{vm="vm1"} 0');
+  await pageWith(metrics, 'faultline_vm_redundant{vm="vm1"} 1');
+
   await inject("kill-host");
   await pageWith(query('ALERTS{alertstate="firing"}'), "FaultlineNotRedundant");
   const after = await pageWith(metrics, 'faultline_failovers_total{vm="vm1"} 1');

@@ -82,7 +82,10 @@ export async function startWithGuest<Whole extends Rig>(
       ...(isCheckpointed(spec) && { isCheckpointed: true }),
     });
     onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
-    if (isImage) onProgress?.(`its console goes to ${join(nodes.bed.real.runDir, "*.guest.log")}`);
+    if (isImage)
+      onProgress?.(
+        `a full system boots for minutes; its console goes to ${join(nodes.bed.real.runDir, "*.guest.log")}`,
+      );
     await untilServing(started, program, signal);
   } catch (error: unknown) {
     await rig.teardown();
