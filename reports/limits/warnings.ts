@@ -56,7 +56,7 @@ function ofTime({ sweep }: Findings): readonly string[] {
   return isOutOfTime ? ["The test reached its time limit, so this is what was known by then."] : [];
 }
 
-function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
+function ofPoint(point: Point, { level, cost }: Curve, { sweep }: Findings): readonly string[] {
   const { setRttMs, overload, incomplete, falseFailovers, requestMs, reachedPerSecond } = point;
   const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
   const warnings = (point.outages ?? []).map((outage) => `${where}: ${outage}`);
@@ -66,6 +66,15 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
   if (incomplete === null && reachedPerSecond !== undefined)
     warnings.push(
       `${where}: this machine served only ${reachedPerSecond.toFixed(0)} requests a second. The estimate does not depend on it.`,
+    );
+  if (
+    cost?.rttMs === setRttMs &&
+    setRttMs > 0 &&
+    cost.metric.kind === "write" &&
+    cost.roundTrips.value === 0
+  )
+    warnings.push(
+      `${where}: a write does not wait for the other site, so a site loss can lose it.`,
     );
   if (falseFailovers > 0) {
     warnings.push(

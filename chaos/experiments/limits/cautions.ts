@@ -10,7 +10,7 @@ const HASTY = `A lost packet can stall a connection for over ${RTO_MIN_MS} ms, a
 const HELD_READS =
   "Under load (--rate), this guest's reads wait for other clients' writes, also at Level 2.";
 const UNCACHED_READS =
-  "A read that misses this guest's cache can wait a round trip behind another process's flush. The test's few rows stay cached.";
+  "A read that misses this guest's cache can wait a round trip behind another process's flush. A test on little data does not show that.";
 const ONE_WRITE =
   "A transaction ran as a read for each statement and one write for its commit. Use --workload to time real transactions.";
 

@@ -177,13 +177,18 @@ export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judg
     return [undecided(REQUIREMENTS.bandwidth, "tail", point, basis)];
   if (use.share === null) return [];
   const why = `the load needs ${describeBitRate(use.needed)}, and the link has ${describeBitRate(use.link ?? 0)}`;
-  const { reachedPerSecond, incomplete } = deciding(point);
+  const { reachedPerSecond, incomplete, openLoop } = deciding(point);
+  // A pair that has dropped its standby keeps up, so its own rate says nothing about the link.
+  const carried =
+    openLoop === undefined
+      ? ""
+      : `, enough for an estimated ${Number((openLoop.perSecond / use.share).toPrecision(2))} a second`;
   if (use.share >= 1)
     return [
       ofRequirement(
         REQUIREMENTS.bandwidth,
         "no",
-        reachedPerSecond === undefined ? why : `${why}; ${incomplete}`,
+        reachedPerSecond === undefined ? why + carried : `${why}; ${incomplete}`,
       ),
     ];
   if (use.share < 1 - BYTES_ERROR) return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];

@@ -84,7 +84,7 @@ function throughputOf(
   const linkMs = Math.max(sendingMs, travelMs);
   const shiftMs = hardwareShiftOf(point, basis);
   return mapped(unlessBusy(time, own), (ms) =>
-    rateOf(metric, linkMs + Math.max(0, ms - linkMs + shiftMs), basis),
+    rateOf(metric, ms + Math.max(shiftMs, Math.min(0, linkMs - ms)), basis),
   );
 }
 
