@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { median } from "../../../harness/check/stats.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
@@ -10,6 +11,7 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
 import {
   type ComparedSystem,
@@ -128,17 +130,25 @@ function resultOf(
   const { topology } = planOf(entrant, request, seed);
   const system = systemOf(topology);
   const facts = outcomes.find(({ verdict }) => verdict.broken === null)?.verdict.system;
+  const guest =
+    topology.guest === undefined ? "" : `${facts?.version ?? guestOf(topology).name} on `;
+  const lagMs = median(outcomes.flatMap(({ verdict }) => verdict.dr?.lagMs.p95 ?? []));
   const isOwn = system.servers === undefined;
   return {
     name,
     hasOwnFault: !scenario.steps.some((step) => "fault" in step && step.fault === fault),
     version: isOwn
-      ? `Faultline ${commit.replace(/(?<=^\w{7})\w{33}/, "")}`
+      ? `${guest}Faultline ${commit.replace(/(?<=^\w{7})\w{33}/, "")}`
       : (facts?.version ?? "version unknown"),
     options: topology.options ?? {},
     timeoutsMs: system.timing.timeouts?.(topology) ?? {},
     notes: [
       ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
+      ...(lagMs === null
+        ? []
+        : [
+            `its copy is asynchronous, with a lag of ${Math.round(lagMs)} ms (p95). A disaster can lose the writes of that time.`,
+          ]),
       ...((isOwn ? facts?.warnings : facts?.notes) ?? []),
     ],
     samples: outcomes.map(({ verdict, folder }) => sampleOf(verdict, folder)),
