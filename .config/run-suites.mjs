@@ -38,18 +38,16 @@ function groupOf(file) {
 }
 
 /** run-together.mjs prints this after each file. */
-const FILE_END = /^# (\S+) took \d+ ms of CPU time$/;
+const FILE_END = /^# (\S+) took (\d+) ms, with \d+ ms of CPU time$/;
 
 /** Returns a reader for the lines of a group, which reports each of its files as it ends. */
 function followGroup(onFileEnd) {
-  let start = performance.now();
   let isGood = true;
   return (line) => {
     if (line.startsWith("not ok")) isGood = false;
-    const [, file] = FILE_END.exec(line) ?? [];
+    const [, file, took] = FILE_END.exec(line) ?? [];
     if (file === undefined) return;
-    onFileEnd({ path: pathOf(file), isGood, took: Math.round(performance.now() - start) });
-    start = performance.now();
+    onFileEnd({ path: pathOf(file), isGood, took: Number(took) });
     isGood = true;
   };
 }

@@ -39,6 +39,7 @@ for (const file of files) {
   // Subtests name their folders after this one. tap's default is the same for every file.
   t.testdirName = resolve(".tap/fixtures", `${process.pid}-${file.replaceAll(/[^\w.]/g, "-")}`);
   const before = { count: t.count, state: sharedState(), cpu: process.cpuUsage() };
+  const start = performance.now();
   t.comment(file);
   await import(pathToFileURL(file).href).catch((error) => t.error(error, `${file} threw`));
   if (!t.idle) t.fail(`${file} did not await its tests`);
@@ -48,5 +49,8 @@ for (const file of files) {
     if (value !== before.state[what]) t.fail(`${file} changed ${what}`);
   }
   const { user, system } = process.cpuUsage(before.cpu);
-  t.comment(`${file} took ${Math.round((user + system) / 1_000)} ms of CPU time`);
+  const took = Math.round(performance.now() - start);
+  t.comment(`${file} took ${took} ms, with ${Math.round((user + system) / 1_000)} ms of CPU time`);
+  // The next file may compute for seconds without letting the pipe drain.
+  await new Promise((resolve) => process.stdout.write("", resolve));
 }

@@ -21,15 +21,25 @@ const RAW_TAP = ".tap/last-run.tap";
 const isTimed = (file) =>
   /\/e2e\/(failover\/recovery-time|stacks\/cells)\.|\/long\/same-plans\./.test(file);
 
-const { values, positionals: named } = parseArgs({
-  options: {
-    slow: { type: "boolean" },
-    package: { type: "boolean" },
-    long: { type: "boolean" },
+function readArguments() {
+  const flag = { type: "boolean" };
+  const options = {
+    slow: flag,
+    package: flag,
+    long: flag,
     part: { type: "string", multiple: true },
-  },
-  allowPositionals: true,
-});
+  };
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch {
+    console.error(
+      "usage: npm test -- [--slow [--part <name>]...] [--package] [--long] | <file>...",
+    );
+    return process.exit(2);
+  }
+}
+
+const { values, positionals: named } = readArguments();
 
 const { part: parts, ...flags } = values;
 if (parts !== undefined && !(flags.slow && parts.every((part) => PARTS.includes(part)))) {
