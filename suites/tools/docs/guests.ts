@@ -11,7 +11,7 @@ export function guestTable(): string {
     [...GUESTS, ...GUEST_FILES].map((guest) => [
       code(guest.name),
       levelsOf(guest).join(", "),
-      yesUnless(guest.refusals.dr),
+      guest.checkpointed === undefined ? yesUnless(guest.refusals.dr) : "at Level 2",
       yesUnless(guest.refusals.vms),
       guest.beds.map(code).join(", "),
       Object.keys(guest.unsupported ?? {})
