@@ -156,7 +156,10 @@ export const GUEST_DISK_MUTATIONS: readonly Mutation[] = [
   {
     name: "a program's reply passes an expired lease",
     rule: "P2",
-    only,
+    beyondPlans: {
+      why: "The active host must hang during one of the few slow reads",
+      suite: "suites/node/route/forwarder.test.ts",
+    },
     edits: [
       {
         file: "node/route/lease-gate.ts",
