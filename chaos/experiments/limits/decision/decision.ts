@@ -5,6 +5,7 @@
  * A yes or a no must hold across the errors of the figure's parts. Any other result is "undecided",
  * with the error that is in the way and a remedy.
  */
+import { protectionLevelOf } from "../../../../harness/record/level.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import {
   type Answer,
@@ -140,7 +141,8 @@ function judgeRate(point: Measurement, basis?: Basis): readonly Judgement[] {
 
 /** A write of the pair that takes no round trip is not durable at both sites when it returns. */
 function judgeMirroring(point: Measurement, basis?: Basis): readonly Judgement[] {
-  const trips = basis && point.level !== 0 ? roundTripsOf("write", point, basis) : null;
+  const trips =
+    basis && protectionLevelOf(point) !== null ? roundTripsOf("write", point, basis) : null;
   if (trips === null || intervalOf(trips).high > 0) return [];
   const why = "the guest's writes did not wait for the other site";
   return [
@@ -170,7 +172,7 @@ export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judg
   if (use === null || deciding(point).openLoop === undefined) return [];
   // A short test can end before rare losses have shrunk TCP's window.
   if (
-    point.level !== 0 &&
+    protectionLevelOf(point) !== null &&
     (use.share ?? 0) < 1 &&
     use.needed * PAYLOAD_SHARE > tcpRateOf(point).best
   )

@@ -1,6 +1,7 @@
 /** Estimates any objective's metric at one point. */
 
 import { mean, sampleStandardDeviation } from "simple-statistics";
+import { protectionLevelOf } from "../../../../harness/record/level.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import { type Metric, meanOf } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
@@ -78,13 +79,17 @@ function throughputOf(
   if (basis === undefined) return mapped(unlessBusy(time, own), (ms) => rateOf(metric, ms, basis));
   const counted = own.throughputs?.find(({ clients }) => clients === inFlight)?.bytesEach ?? 0;
   // Another system may send its copy later, or over several links.
-  const bytes = point.level === 0 ? 0 : Math.max(counted * PAYLOAD_SHARE, basis.valueBytes ?? 0);
+  const bytes =
+    protectionLevelOf(point) === null
+      ? 0
+      : Math.max(counted * PAYLOAD_SHARE, basis.valueBytes ?? 0);
   const sendingMs = (1_000 * inFlight * bytes) / payloadRateOf(point);
   const travelMs = (countedTrips("write", point, basis)?.value ?? 0) * point.setRttMs;
-  const linkMs = Math.max(sendingMs, travelMs);
+  // It is a part of the measured time, so a measurement that beats the link still shows.
+  const linkMs = Math.min(time.value, Math.max(sendingMs, travelMs));
   const shiftMs = hardwareShiftOf(point, basis);
   return mapped(unlessBusy(time, own), (ms) =>
-    rateOf(metric, ms + Math.max(shiftMs, Math.min(0, linkMs - ms)), basis),
+    rateOf(metric, linkMs + Math.max(0, ms - linkMs + shiftMs), basis),
   );
 }
 
