@@ -8,6 +8,7 @@
  * host that got it. A switch forwards clients to the active host. An `announce` is a host's message
  * to a switch that it runs the VM.
  */
+
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
@@ -16,6 +17,7 @@ import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { plainHosts, stateName } from "./columns.ts";
 import { bootIn, type Names } from "./names.ts";
+import { NOISE } from "./noise.ts";
 import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
 
 /** The highlight of a row. `command` is an operator command. */
@@ -31,19 +33,6 @@ type Describer = (event: RunEvent, names: Names) => string | Description;
 type Describers = ReadonlyMap<string, Describer>;
 
 const COMMANDS: ReadonlySet<string> = new Set(OPERATOR_COMMANDS);
-const NOISE: ReadonlySet<string> = new Set([
-  "outputs",
-  "mark",
-  "log",
-  "dr-lag",
-  "divergence",
-  "health",
-  "guest-exited",
-  "guest-not-started",
-  "guest-files",
-  "guest-io",
-  "checkpoints",
-]);
 
 /** The kind of a frequent, low-information event; null for any other event. */
 export function noiseOf(event: RunEvent): string | null {

@@ -182,9 +182,9 @@ await t.test("an unusable configuration ends a process with a named error", asyn
     message: /ended with 12 .*GUEST_NOT_WASM/,
   });
   // Its handshake could not list all extents, so it would start but never connect to its peer.
-  const volumes = [{ id: 0, blocks: 5_000_000 }];
+  const volumes = [{ id: 0, blocks: 9_000_000 }];
   await t.rejects(start({ ...a, vms: [{ ...vm, volumes }] }), {
-    message: /ended with 12 .*volumes: must hold at most 16 GiB/,
+    message: /ended with 12 .*volumes: must hold at most 33 GiB/,
   });
   await t.rejects(start({ ...a, diskFile: folder }), { message: /ended with 11 .*EISDIR/ });
 });

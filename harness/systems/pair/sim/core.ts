@@ -12,6 +12,7 @@ import type {
 import { ChecksumFeed } from "../../../../node/core/pair/host/checksum-feed.ts";
 import { createHost, type HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { Instant } from "../../../../node/core/units.ts";
+import type { Draws } from "../../../bed/sim/draws.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DivergenceMeter } from "../../vm/divergence/meter.ts";
@@ -55,4 +56,10 @@ export function metered(make: MakeCore, meter: DivergenceMeter, now: () => Micro
       },
     };
   };
+}
+
+const IDS_AT_ONCE = 32;
+
+export function drawIds(draws: Draws): readonly string[] {
+  return Array.from({ length: IDS_AT_ONCE }, () => draws.id());
 }

@@ -42,7 +42,7 @@ import type { Outlet } from "../../vm/sim/links.ts";
 import { SimMachine } from "../../vm/sim/sim-machine.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { CheckpointHost } from "./checkpoint-host.ts";
-import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
+import { type Core, drawIds, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import {
   isClientInput,
@@ -70,7 +70,6 @@ export interface SimHostOptions {
 }
 
 const START_MAX_US = 30_000;
-const IDS_AT_ONCE = 32;
 const TICK_JITTER_US = 800;
 
 export class SimHost implements SimProcess {
@@ -260,7 +259,7 @@ export class SimHost implements SimProcess {
 
   #begin(core: Core, disk: DiskContents, incarnation: number): void {
     this.#core = core;
-    this.#deliver({ kind: "start", disk, ids: this.#drawIds() });
+    this.#deliver({ kind: "start", disk, ids: drawIds(this.#ids) });
     this.#startTicks();
     if (incarnation > 0) reportStart(this.#world, this.name, incarnation);
     this.#options.ready();
@@ -313,7 +312,7 @@ export class SimHost implements SimProcess {
       // Refill the ids ahead of any queued event: the core needs them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;
-      this.#step({ kind: "ids", ids: this.#drawIds() });
+      this.#step({ kind: "ids", ids: drawIds(this.#ids) });
     } catch (error: unknown) {
       this.#world.threw(this.name, error);
     }
@@ -396,9 +395,5 @@ export class SimHost implements SimProcess {
     const options = { ...this.#options, clock: this.clock, sumsOf, dispatch };
     if (options.factory === null) return new ProgramHost(this.#world, options);
     return new CheckpointHost(this.#world, options, options.factory);
-  }
-
-  #drawIds(): readonly string[] {
-    return Array.from({ length: IDS_AT_ONCE }, () => this.#ids.id());
   }
 }

@@ -29,7 +29,10 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     "true",
   ),
   mutant("a disturbance excuses a miss at any time", EXCUSES, "accountsFor(spans, miss)", "true"),
-  mutant("a stall before the fault excuses nothing", DISTURBANCES, "stallIn,", ""),
+  {
+    ...mutant("a stall before the fault excuses nothing", DISTURBANCES, "stallIn,", ""),
+    beyondPlans: { why: "Only real hosts stall", suite: "suites/chaos/verdict/stalled.test.ts" },
+  },
   mutant("a fault that did not act excuses nothing", DISTURBANCES, "idleFaultIn,", ""),
   mutant(
     "every fault counts as not having acted",
