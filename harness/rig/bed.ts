@@ -172,6 +172,8 @@ export interface LinkDelay {
   readonly latencyMs: number;
   /** Unit: milliseconds. The total delay never falls below zero. */
   readonly jitterMs: number;
+  /** The jitter applies to each packet of a frame. Toxiproxy cannot do that. */
+  readonly isPerPacket?: boolean | undefined;
   /** Limit for each connection and direction, in whole 1,000 bytes a second; 0 for none. */
   readonly rateKBps: number;
   /** Share of the packets that are lost. Their messages are late, and later ones wait behind them. */

@@ -170,7 +170,8 @@ export function impairmentOf(flags: SweepFlags): LinkDelay | null {
   const lossPercent = read("loss", flags.loss ?? "0");
   const rate = flags.bandwidth === undefined ? 0 : read("bandwidth", flags.bandwidth);
   if (jitterMs + lossPercent + rate + spikes.length === 0) return null;
-  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };
+  const link = { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };
+  return jitterMs === 0 ? link : { ...link, isPerPacket: true };
 }
 
 /**

@@ -52,8 +52,8 @@ export function delayToxics(
   isEmbedded = false,
 ): readonly ToxicSpec[] {
   // Toxiproxy draws jitter from -j to j - 1, which is half a millisecond short on average.
-  const meanOf = ({ latencyMs, jitterMs }: LinkDelay): number =>
-    latencyMs + (jitterMs > 0 ? 0.5 : 0);
+  const meanOf = (delay: LinkDelay): number =>
+    delay.latencyMs + (chunkJitterOf(delay, isEmbedded) > 0 ? 0.5 : 0);
   const out = Math.round(meanOf(forward));
   const back = Math.round(meanOf(forward) + meanOf(backward)) - out;
   return [
@@ -62,8 +62,14 @@ export function delayToxics(
   ];
 }
 
+/** The jitter of the toxic `latency`, which draws once for each chunk. */
+function chunkJitterOf({ jitterMs, isPerPacket }: LinkDelay, isEmbedded: boolean): number {
+  return isEmbedded && isPerPacket === true ? 0 : jitterMs;
+}
+
 function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): readonly ToxicSpec[] {
   const { latencyMs: latency, jitterMs, rateKBps: rate, lossPercent = 0 } = delay;
+  const chunkJitterMs = chunkJitterOf(delay, isEmbedded);
   const stalls =
     isEmbedded || lossPercent === 0 ? [] : [{ percent: lossPercent, maxMs: LOSS_STALL_MAX_MS }];
   const spikes: LinkDelay["spikes"] = [...stalls, ...(delay.spikes ?? [])];
@@ -72,7 +78,7 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
     toxics.push({ name: `${name}-${stream}`, stream, type, attributes });
   // A spike shifts a chunk's timestamp, which would cancel a latency toxic added behind it later.
   if (latency + jitterMs + spikes.length > 0)
-    add("latency", "latency", { latency, jitter: Math.ceil(jitterMs) });
+    add("latency", "latency", { latency, jitter: Math.ceil(chunkJitterMs) });
   for (const [index, { percent, minMs = 0, maxMs }] of spikes.entries()) {
     const min = Math.round(minMs);
     const max = Math.round(maxMs);
@@ -85,15 +91,16 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
   }
   if (isEmbedded && needsTcp(delay)) {
     const handshake = Number(delay.hasHandshake === true);
-    add("tcp", "tcp", { lossPerMillion: Math.ceil(1e4 * lossPercent), handshake });
+    const jitterUs = Math.round(1_000 * (jitterMs - chunkJitterMs));
+    add("tcp", "tcp", { lossPerMillion: Math.ceil(1e4 * lossPercent), handshake, jitterUs });
   }
   if (rate > 0) add("bandwidth", "bandwidth", { rate });
   return toxics;
 }
 
 /** Whether the delay has a part that only the embedded proxy can apply as TCP would. */
-function needsTcp({ lossPercent = 0, hasHandshake = false }: Partial<LinkDelay>): boolean {
-  return lossPercent > 0 || hasHandshake;
+function needsTcp({ lossPercent = 0, hasHandshake, isPerPacket }: Partial<LinkDelay>): boolean {
+  return lossPercent > 0 || hasHandshake === true || isPerPacket === true;
 }
 
 /** @param name a server's version, or its name in a record */

@@ -28,8 +28,8 @@ export type Lane<Frame> = ReturnType<typeof createLane<Frame>>;
 export interface LaneOptions<Frame> {
   readonly clock: SimClock;
   readonly draws: Draws;
-  /** Delay of the next item. */
-  readonly delay: () => Micros;
+  /** Delay of an item that has been sent by this time. */
+  readonly delay: (item: Item<Frame>, sentAt: Micros) => Micros;
   /** How long the item keeps the next one from being sent. */
   readonly sending: (item: Item<Frame>) => Micros;
   /** Absent where no packet can be lost. */
@@ -88,7 +88,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
     const now = clock.now();
     const span = sending(item);
     sentAt = span === 0 ? now : Math.max(now, sentAt) + span;
-    put(item, sentAt - now + delay());
+    put(item, sentAt - now + delay(item, sentAt));
   }
 
   function put(item: Item<Frame>, after: Micros): void {

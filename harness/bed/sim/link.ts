@@ -254,11 +254,12 @@ export class SimLink<Forward, Backward> {
 
   #open(): Connection<Forward, Backward> {
     const tcp = this.#slow.connection(this.#clock, this.#baseUs);
+    const jitter = this.#slow.packetJitter(this.#baseUs);
     const lane = <Frame>(way: Way, arrive: (item: Item<Frame>) => void): Lane<Frame> =>
       createLane({
         clock: this.#clock,
         draws: this.#draws,
-        delay: () => this.#delay(way),
+        delay: (item, sentAt) => this.#delay(way) + jitter(way, item, sentAt),
         sending: (item) => this.#slow.sending(way, item),
         loss: {
           isActive: () => this.#slow.isLossy(),

@@ -7,6 +7,7 @@ import type { Micros } from "../../record/types.ts";
 import type { Carried } from "../../rig/bed.ts";
 import type { Direction, LinkDelay } from "../../rig/rig.ts";
 import { LossyConnection } from "../tcp/connection.ts";
+import { PacketJitter } from "../tcp/jitter.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 import type { Item } from "./lane.ts";
@@ -17,6 +18,24 @@ export type Slowness = ReturnType<typeof createSlowness>;
 
 /** The number of distinct values that `random` can return. */
 const DRAWS = 100_000_000;
+
+/** The extra delay of each item on one connection, where jitter is drawn for each packet. */
+function packetJitterOf(
+  injected: ReadonlyMap<Way, LinkDelay>,
+  baseUs: Micros,
+  random: () => number,
+): (way: Way, item: Item<unknown>, sentAt: Micros) => Micros {
+  const jitter = new PacketJitter((way) => {
+    const { latencyMs = 0, jitterMs = 0, rateKBps = 0 } = injected.get(way) ?? {};
+    return { delayMs: baseUs / 1_000 + latencyMs, jitterMs, rateKBps };
+  }, random);
+  return (way, item, sentAt) => {
+    if (injected.get(way)?.isPerPacket !== true) return 0;
+    const bytes = item.kind === "frame" ? item.parcel.size() : 1;
+    // Rounding up keeps a reply behind the acknowledgement of its request.
+    return Math.ceil(1_000 * jitter.offsetOf(way, sentAt / 1_000, bytes));
+  };
+}
 
 /** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
 export function createSlowness(draws: Draws, distanceUs: Micros) {
@@ -41,7 +60,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
       if (delay === undefined) return 0;
       delayedItems += 1;
       const { latencyMs, jitterMs, spikes = [] } = delay;
-      const jitterUs = Math.round(1_000 * jitterMs);
+      const jitterUs = delay.isPerPacket === true ? 0 : Math.round(1_000 * jitterMs);
       const jitter = jitterUs === 0 ? 0 : draws.between(-jitterUs, jitterUs);
       let stall = 0;
       for (const { percent, minMs = 0, maxMs } of spikes)
@@ -62,6 +81,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
           lossPercent: lossOf(way),
         }),
       }),
+    packetJitter: (baseUs: Micros) => packetJitterOf(injected, baseUs, random),
     carried(): Carried {
       carried ??= { forward: 0, backward: 0 };
       return { ...carried };

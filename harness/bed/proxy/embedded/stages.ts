@@ -50,7 +50,7 @@ const KINDS = {
     stage: (next, perMillion, minMs, maxMs) => paced(next, spike(perMillion, minMs, maxMs)),
   },
   // Not in Toxiproxy. It acts on both directions together, in `Transport`.
-  tcp: { attributes: ["lossPerMillion", "handshake"], stage: passing },
+  tcp: { attributes: ["lossPerMillion", "handshake", "jitterUs"], stage: passing },
   timeout: { attributes: ["timeout"], stage: (next, ms) => swallowing(next, "quiet", ms) },
 } as const satisfies Record<string, ToxicKind>;
 

@@ -1,12 +1,15 @@
 /**
  * Implements `tcp`, a toxic (injected fault) that only the embedded proxy has. A proxy terminates
  * TCP, which hides what a distant peer costs beyond its latency. `Transport` adds those costs back
- * for one connection: the handshake, and the recovery from lost packets.
+ * for one connection: the handshake, the recovery from lost packets, and each packet's jitter.
  */
-import { LossyConnection } from "../../tcp/connection.ts";
+import { LossyConnection, type Way } from "../../tcp/connection.ts";
+import { PacketJitter } from "../../tcp/jitter.ts";
 import { isCut } from "../toxics.ts";
 import type { Gate } from "./chain.ts";
 import type { Stream, Toxic } from "./toxic.ts";
+
+const streamOf = (way: Way): Stream => (way === "forward" ? "upstream" : "downstream");
 
 export class Transport {
   readonly #toxics: Readonly<Record<Stream, readonly Toxic[]>>;
@@ -16,10 +19,18 @@ export class Transport {
     after: (ms, act) => void setTimeout(act, Math.ceil(ms)),
     random: Math.random,
     pathOf: (way) => {
-      const stream = way === "forward" ? "upstream" : "downstream";
+      const stream = streamOf(way);
       return { delayMs: this.#delayMs(stream), lossPercent: this.#lossPercent(stream) };
     },
   });
+  readonly #jitter = new PacketJitter(
+    (way) => ({
+      delayMs: this.#delayMs(streamOf(way)),
+      jitterMs: this.#attribute(streamOf(way), "tcp", "jitterUs") / 1_000,
+      rateKBps: this.#attribute(streamOf(way), "bandwidth", "rate"),
+    }),
+    Math.random,
+  );
 
   /** @param onBurst gets the bytes sent within one round trip, as they grow */
   constructor(
@@ -44,8 +55,12 @@ export class Transport {
         burst.bytes += bytes;
         this.#onBurst(burst.bytes);
       }
-      // The stream's `latency` toxic counts from the time that is passed on.
-      const pass = (at: number): void => release(Math.max(at, openAt));
+      // The stream's `latency` toxic counts from the time that is passed on. Its timer rounds
+      // up, which would add half a millisecond to a fraction.
+      const pass = (at: number): void => {
+        const sentAt = Math.max(at, openAt);
+        release(sentAt + Math.round(this.#jitter.offsetOf(way, sentAt, bytes)));
+      };
       if (this.#isLossy()) this.#lossy.send(way, bytes, pass);
       else pass(now);
     };

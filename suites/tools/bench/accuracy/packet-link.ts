@@ -62,7 +62,7 @@ export async function startPacketLink(program: string, { isMoved = false } = {})
     const path = [...both("latency", "latency", 1_000), ...both("tcp", "lossPerMillion", 1)];
     // A proxy's rate is that of the payload, and this link counts whole frames.
     path.push(...both("bandwidth", "rate", 1_000 / PAYLOAD_SHARE).map(Math.round));
-    path.push(...both("latency", "jitter", 1_000));
+    path.push(...both("tcp", "jitterUs", 1));
     stdin.write(`${[...listen.split(":"), upstream.split(":")[0], ...path].join(" ")}\n`);
     return replies.next();
   };
