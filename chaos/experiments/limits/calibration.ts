@@ -37,6 +37,18 @@ const TURNS = { count: 4, near: 24, far: 16, fewest: 4, ms: 1_250 } as const;
 const EXTRA_TRIPS_PERCENTILE = 99;
 const REFERENCE = { fewest: 100, openLoopSeconds: 1, shareOfTime: 1 / 3 } as const;
 
+/** A machine wakes no slower after a longer wait than this. */
+const IDLE_MAX_MS = 10;
+
+/**
+ * How long a client waits after each operation, to time a machine without distance as it runs with
+ * it. A processor that idles for a round trip wakes slowly and with cold caches. A tight loop hides
+ * that time.
+ */
+export function idleMsAt(rttMs: number): number {
+  return Math.min(rttMs, IDLE_MAX_MS);
+}
+
 /** One client makes fixed operations on a clean, emulated link. */
 export function isPlain({ impairment, rate, workload, bed }: Experiment): boolean {
   const { latencyMs, jitterMs, rateKBps, lossPercent = 0, spikes = [] } = impairment ?? NO_DELAY;
@@ -146,6 +158,9 @@ export async function timeWithoutDistance(
   if (!isNeeded || usesRealSites(bed.rig.bed)) return undefined;
   experiment.onStep?.("timing the load without distance");
   const endsAt = Date.now() + REFERENCE.shareOfTime * (samplingEndsAt - Date.now());
+  const rttMs = 2 * experiment.session.plan.topology.linkDelayMs;
+  // Where this machine is the hardware in question, its slow waking is a cost of the distance.
+  const idleMs = bed.isRealTime && isBaseReplaced(experiment) ? idleMsAt(rttMs) : 0;
   const timeAll = async (): Promise<Measurement["withoutDistance"]> => {
     const all: Measurement["withoutDistance"] = {};
     for (const kind of kindsOf(experiment)) {
@@ -161,6 +176,7 @@ export async function timeWithoutDistance(
       const ms = await time(experiment, sourceOf(experiment, kind, requests), {
         count,
         rate,
+        idleMs,
         isOver: () => Date.now() > endsAt,
         onSaturated,
       });
@@ -199,6 +215,7 @@ function sourceOf(experiment: Experiment, kind: Timed, requests: RequestSource |
 interface Run {
   readonly count: number;
   readonly rate?: number | undefined;
+  readonly idleMs?: number;
   readonly isOver: (taken: number) => boolean;
   readonly onSaturated?: () => void;
 }
@@ -206,11 +223,12 @@ interface Run {
 async function time(
   { bed, session }: Experiment,
   source: Source,
-  { count, rate, isOver, onSaturated }: Run,
+  { count, rate, idleMs, isOver, onSaturated }: Run,
 ): Promise<number[]> {
   const timed: TimedRequests = new TimedRequests(bed.rig, {
     ...source,
     rate,
+    idleMs,
     seed: session.plan.seed,
     isOver: () => isOver(timed.endedInOrder),
   });

@@ -31,6 +31,8 @@ export interface TimedOptions {
   /** The clients of a closed loop. Default 1. */
   readonly clients?: number;
   readonly seed: number;
+  /** The client waits this long after each operation. That is no part of the latency. */
+  readonly idleMs?: number | undefined;
   /** Asked before each request of a closed loop, which waits for the promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
   /** Asked after each request. Once it is true, `runTo` returns early. */
@@ -190,6 +192,19 @@ export class TimedRequests {
       done();
     };
     const later = (act: () => void): void => this.#rig.clientClock.after(RETRY_US, act);
+    let idledUs = 0;
+    const advance = (step: number): void => {
+      const { idleMs = 0 } = this.#options;
+      if (idleMs === 0) {
+        perform(step);
+        return;
+      }
+      const from = this.#rig.now();
+      this.#rig.clientClock.after(Math.round(1_000 * idleMs), () => {
+        idledUs += this.#rig.now() - from;
+        perform(step);
+      });
+    };
     const replied = (step: number, ending: Ending): void => {
       if (this.#isClosed) return;
       chain.ended?.(ending);
@@ -198,7 +213,7 @@ export class TimedRequests {
       if (isServed || chain.ended !== undefined) this.#replies += 1;
       if (isServed) this.#operationsServed += 1;
       else this.lastError = ending.error;
-      if (isServed) perform(step + 1);
+      if (isServed) advance(step + 1);
       else if (chain.ended === undefined) later(() => perform(step));
       else {
         this.failed += 1;
@@ -208,7 +223,7 @@ export class TimedRequests {
     const perform = (step: number): void => {
       const choice = chain.choices[step];
       if (this.#isClosed) return;
-      if (choice === undefined) end((this.#rig.now() - due) / 1_000);
+      if (choice === undefined) end((this.#rig.now() - due - idledUs) / 1_000);
       else if (!lane.session.isOpen()) later(() => perform(step));
       else this.#slots.start(choice, lane.session, (ending) => replied(step, ending));
     };

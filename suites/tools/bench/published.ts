@@ -24,7 +24,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   limits: { rows: /^At /, columns: LIMITS_COLUMNS },
   accuracy: {
     rows: /^(Level \d|PostgreSQL),/,
-    columns: ["Question", "`--base-latency`", ...PREDICTION_COLUMNS],
+    columns: ["Question", "`--base-latency`", ...PREDICTION_COLUMNS, "Error after a tight loop"],
   },
   database: {
     rows: /^\d+ ms, /,

@@ -23,6 +23,7 @@ export const PREDICTION_COLUMNS = [
 
 export interface Prediction {
   readonly cells: readonly string[];
+  readonly measuredMs: number;
   /** Of the estimate, as a share of the measured result. */
   readonly error: number;
   readonly wrong: number;
@@ -66,6 +67,7 @@ export async function predict(
   const error = (estimate ?? NONE).value / measured.value - 1;
   return {
     cells: [shown(measured), shown(estimate ?? NONE), percentOf(error), answers.join(", ")],
+    measuredMs: measured.value,
     error,
     wrong: SIDES.filter(([, wrong], index) => answers[index] === wrong).length,
     isDecided: !answers.includes("undecided"),

@@ -16,7 +16,7 @@ import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 
 /** Gives the latencies of this many requests, with the link, `request` and `rate` of the flags. */
-type Timer = (flags: SweepFlags, count: number) => Promise<number[]>;
+type Timer = (flags: SweepFlags, count: number, idleMs?: number) => Promise<number[]>;
 
 const READY_US = 60_000_000;
 const WARM_UP = { site: "a", inFlight: 32, count: 512, minMs: 1_500, bootMs: 30_000 } as const;
@@ -44,7 +44,7 @@ export async function withReference<Result>(
   const load = new Load(bed, loadOptionsOf({ ...method, spec, isDatabase: false }));
   // `limits` draws its arrivals from seed 1.
   let seed = 1;
-  const time: Timer = (flags, count) => {
+  const time: Timer = (flags, count, idleMs) => {
     const asked = settingsOf(flags);
     const { request, rate, impairment: link } = asked.method;
     if (request === undefined) throw new Error("a reference needs a request");
@@ -53,7 +53,12 @@ export async function withReference<Result>(
     seed += 1;
     return impaired({ bed, impairment }, async () => {
       const began = rig.now();
-      const timed = new TimedRequests(rig, { ...requestsOf({ load }, request), rate, seed });
+      const timed = new TimedRequests(rig, {
+        ...requestsOf({ load }, request),
+        rate,
+        seed,
+        idleMs,
+      });
       try {
         await rig.until(began + SETTLE_US);
         await timed.runTo(leadIn + count);

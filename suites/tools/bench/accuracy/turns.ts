@@ -4,21 +4,24 @@
  * Usage: unshare --net --mount node turns.js <TurnsJob as JSON> <built packet-link.c> <empty folder>
  */
 import { join } from "node:path";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
+import { idleMsAt } from "../../../../chaos/experiments/limits/calibration.ts";
+import { read, type SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
 import { prepareNamespaces, startPacketLink } from "./packet-link.ts";
 import { withReference } from "./reference.ts";
 
 export interface TurnsJob {
   readonly load: SweepFlags;
   readonly link: SweepFlags;
-  /** On each of the two links. */
+  /** Of each kind in `Turns`. */
   readonly requests: number;
 }
 
-export type Turns = Record<"near" | "far", number[]>;
+/** Without distance, `near` idles as `far` does on its link, and `tight` never pauses. */
+export type Turns = Record<"near" | "far" | "tight", number[]>;
 
 /** This order cancels a steady drift too. */
-const ORDER = ["near", "far", "far", "near", "far", "near", "near", "far"] as const;
+const ROUND = ["tight", "near", "far", "far", "near", "tight"] as const;
+const ORDER = [...ROUND, ...ROUND.slice(3), ...ROUND.slice(0, 3)];
 
 const [json = "", program = "", folder = ""] = process.argv.slice(2);
 const { load, link, requests } = JSON.parse(json) as TurnsJob;
@@ -27,12 +30,13 @@ const env = {
   ...process.env,
   FAULTLINE_TOXIPROXY: await startPacketLink(program, { isMoved: true }),
 };
-const turns: Turns = { near: [], far: [] };
+const turns: Turns = { near: [], far: [], tight: [] };
 await withReference(load, { env, runDir: join(folder, "run") }, async (time) => {
-  const count = Math.ceil((2 * requests) / ORDER.length);
-  for (const side of ORDER)
-    turns[side].push(
-      ...(await time({ ...load, ...(side === "far" ? link : { rtt: "0" }) }, count)),
-    );
+  const count = Math.ceil((3 * requests) / ORDER.length);
+  const idleMs = idleMsAt(read("rtt", link.rtt ?? "0"));
+  for (const side of ORDER) {
+    const flags = { ...load, ...(side === "far" ? link : { rtt: "0" }) };
+    turns[side].push(...(await time(flags, count, side === "near" ? idleMs : 0)));
+  }
 });
 process.stdout.write(JSON.stringify(turns), () => process.exit(0));
