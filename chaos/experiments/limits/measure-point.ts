@@ -66,6 +66,7 @@ export async function measurePoint(
   const spec = session.plan.topology;
   session.plan = withGuestRate(session.plan);
   if (trial !== undefined) return runTrial(experiment, trial, point);
+  let timedLost = canWrite(experiment) ? null : 0;
   try {
     await measureSteadyState(experiment, point);
     const isSiteLost =
@@ -80,14 +81,15 @@ export async function measurePoint(
     });
     if (canWrite(experiment)) {
       await load.readBack(spec.dr === undefined && isSiteLost ? "b" : "a");
-      checkTimedWrites(point, load.history, session);
+      timedLost = checkTimedWrites(point, load.history, session);
     }
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
     await settle(experiment);
   }
-  addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
+  const run = await session.judge(spec.dr === undefined ? "redundant" : "served");
+  addFigures(point, run, session, timedLost);
   return point;
 }
 

@@ -3,6 +3,7 @@
  * its `Measurement`: downtime, lost writes, divergent blocks and safety violations.
  */
 
+import { sum } from "simple-statistics";
 import { concernOf } from "../../../harness/check/concerns.ts";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -17,11 +18,15 @@ import type { RunSession } from "../../run/session.ts";
 /** These checks have nothing to verify at a point without a site loss. */
 const AFTER_FAULT = ["recovery", "convergence"];
 
-/** @throws HarnessError if the harness failed, or the system bypassed the proxies */
+/**
+ * @param timedLost the lost writes of the latency phase. Null if they were not all checked
+ * @throws HarnessError if the harness failed, or the system bypassed the proxies
+ */
 export function addFigures(
   point: Measurement,
   run: VerdictDocument,
   { rig, plan }: RunSession,
+  timedLost: number | null,
 ): void {
   const { checks, broken, recovery, lost, divergence, dr } = run;
   if (broken !== null) throw new HarnessError("RUN_FOLDER", broken.message, { hint: broken.hint });
@@ -44,7 +49,7 @@ export function addFigures(
   // The clients of the lost site wait for its return, so only the last site's downtime counts.
   point.downtimeMs =
     recovery.findLast(({ fault }) => fault === recovery[0]?.fault)?.interruptionMs ?? null;
-  if (isJudged("durability")) point.lostWrites = (point.lostWrites ?? 0) + lost.acknowledged;
+  point.lostWrites = totalLost([timedLost, isJudged("durability") ? lost.acknowledged : null]);
   if (point.downtimeMs !== null && divergence.peakBlocks !== undefined)
     point.peakBlocks = divergence.peakBlocks;
   if (dr !== undefined) {
@@ -54,22 +59,30 @@ export function addFigures(
   }
 }
 
-/** The writes of the latency phase are not in the run's history, and must survive too. */
+/** A loss that one check found is certain. That nothing was lost takes every check. */
+export function totalLost(counts: readonly (number | null)[]): number | null {
+  const found = sum(counts.map((count) => count ?? 0));
+  return found === 0 && counts.includes(null) ? null : found;
+}
+
+/**
+ * The writes of the latency phase are not in the run's history, and must survive too.
+ * @returns how many were lost, or null if the check gave no verdict
+ */
 export function checkTimedWrites(
   point: Measurement,
   history: readonly HistoryLine[],
   { rig, plan }: RunSession,
-): void {
+): number | null {
   const operations = operationsOf(history);
   if (plan.topology.dr === undefined) {
     const { check, lost } = checkDurability(operations, rig.events());
     addCheck(point, check);
-    if (check.verdict !== "unknown") point.lostWrites = lost.acknowledged;
-    return;
+    return check.verdict === "unknown" ? null : lost.acknowledged;
   }
   const { check, lost } = checkConsistentPrefix(operations, rig.events());
   addCheck(point, check);
-  point.lostWrites = lost;
+  return check.verdict === "unknown" ? null : lost;
 }
 
 function addCheck(point: Measurement, check: CheckResult): void {
