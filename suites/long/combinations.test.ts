@@ -2,6 +2,8 @@
  * Every combination on a real bed is refused, or reaches a result that is not `broken`. Bed `ssh`
  * needs sites, so only its refusals are walked, in chaos/slow/combinations.test.ts.
  */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import {
   type Combination,
@@ -20,7 +22,10 @@ const INTERRUPTED = 130;
 t.setTimeout(4 * 3_600_000);
 const cwd = userProject(t);
 writeInputs(cwd);
-if (needsImage().skip === false) await buildRedisImage(cwd, "vm.qcow2", "always");
+if (needsImage().skip === false) {
+  rmSync(join(cwd, "vm.qcow2"));
+  await buildRedisImage(cwd, "vm.qcow2", "always");
+}
 
 function whySkipped({ subject, bed, workload }: Combination): string | boolean {
   const [flag, name = ""] = subject.split(" ");

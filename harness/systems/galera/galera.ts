@@ -92,8 +92,10 @@ while :; do
   exec 3<>"/dev/tcp/$operator"; echo "$name $position" >&3; read -r command <&3; exec 3>&-
   echo "operator: $command at position $position" >&2
   if [ "$command" = bootstrap ]; then
-    [ -d data/mysql ] || run mariadb-install-db --defaults-file="$PWD/my.cnf" --basedir="$base" \\
-      --wsrep-on=OFF --skip-name-resolve --skip-test-db --extra-file=login.sql >/dev/null
+    # This script splits the defaults file's path, and the values in it, at spaces.
+    [ -d data/mysql ] || run mariadb-install-db --defaults-file=my.cnf --basedir="$base" \\
+      --datadir="$PWD/data" --wsrep-on=OFF --skip-name-resolve --skip-test-db \\
+      --extra-file=login.sql >/dev/null
     sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' data/grastate.dat 2>/dev/null || :
     $sync; start+=(--wsrep-new-cluster)
   elif [ "$position" = -1 ]; then
