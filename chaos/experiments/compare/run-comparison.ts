@@ -26,6 +26,7 @@ import type { RunOutcome } from "../../run/run.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
 import { type Conditions, type Entrant, entrantsOf } from "./contenders.ts";
+import { type Row, takeTurns } from "./turns.ts";
 
 export const COMPARE_FILES = {
   json: "compare.json",
@@ -42,7 +43,6 @@ export interface CompareRequest extends Conditions {
   readonly onProgress: (line: string) => void;
 }
 
-/** The systems take turns, so that a change in the machine's speed affects all alike. */
 export async function runComparison(
   names: readonly string[],
   request: CompareRequest,
@@ -53,8 +53,6 @@ export async function runComparison(
   const periods = entrants.map((entrant) => planOf(entrant, request, seed).workload.probePeriodMs);
   // Latency and lost writes depend on the rate, so all systems get the slowest one's.
   const probePeriodMs = Math.max(...periods);
-  // The first run chooses the rate of HTTP requests for all.
-  let chosenRate: number | undefined;
   const root = resolve(place.cwd, request.out);
   const folder = createRunFolder({
     root,
@@ -63,26 +61,23 @@ export async function runComparison(
     scenario: fault,
     seed,
   }).path;
-  const rows = entrants.map((entrant) => ({ entrant, outcomes: [] as RunOutcome[] }));
-  const turns = Array.from({ length: runs }, () => rows).flat();
-
   const runPlan = planRunner(request, place);
-  for (const [index, { entrant, outcomes }] of turns.entries()) {
+  const { rows, rate } = await takeTurns(entrants, runs, async (turn) => {
     // A simulated run may never yield to the event loop, which delivers Ctrl-C.
     await setImmediate();
-    if (place.signal.aborted) break;
-    const own = planOf(entrant, request, seed + outcomes.length);
-    const paced = { ...own, workload: { ...own.workload, probePeriodMs } };
-    const plan = request.rate === undefined ? withOpenRate(paced, chosenRate) : paced;
-    onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
-    const files = fileFlagsOf(entrant, plan);
+    if (place.signal.aborted) return null;
+    const own = planOf(turn.system, request, seed + turn.round);
+    const periodMs = turn.rate === undefined ? probePeriodMs : 1_000 / turn.rate;
+    const paced = { ...own, workload: { ...own.workload, probePeriodMs: periodMs } };
+    const plan = request.rate === undefined && turn.mayLowerRate ? withOpenRate(paced) : paced;
+    onProgress(`${turn.progress}: ${turn.system.name}, seed ${plan.seed}`);
+    const files = fileFlagsOf(turn.system, plan);
     const outcome = await runPlan(plan, {
       replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${files}`,
       onProgress: () => undefined,
     });
-    chosenRate ??= outcome.verdict.rate;
-    if (!outcome.isInterrupted) outcomes.push(outcome);
-  }
+    return outcome.isInterrupted ? null : outcome;
+  });
   const comparison: SystemComparison = {
     schema: 1,
     fault,
@@ -91,9 +86,9 @@ export async function runComparison(
     commit,
     ...(request.for === undefined ? {} : { forMs: request.for }),
     rttMs: 2 * parseSites(request).linkDelayMs,
-    writesPerSecond: chosenRate ?? 1_000 / probePeriodMs,
+    writesPerSecond: rate ?? 1_000 / probePeriodMs,
     environment: factsOfMachine(),
-    systems: rows.map(({ entrant, outcomes }) => resultOf(entrant, outcomes, request)),
+    systems: rows.map((row) => resultOf(row, request, rate)),
   };
   await writeReports(comparison, folder, !place.signal.aborted);
   return { comparison, folder };
@@ -121,9 +116,9 @@ function fileFlagsOf({ file = "" }: Entrant, { topology, workload }: Plan): stri
 }
 
 function resultOf(
-  entrant: Entrant,
-  outcomes: readonly RunOutcome[],
+  { system: entrant, outcomes }: Row<Entrant, RunOutcome>,
   request: CompareRequest,
+  rate: number | undefined,
 ): ComparedSystem {
   const { name, scenario } = entrant;
   const { seed, commit, fault } = request;
@@ -149,6 +144,9 @@ function resultOf(
         : [
             `its copy is asynchronous, with a lag of ${Math.round(lagMs)} ms (p95). A disaster can lose the writes of that time.`,
           ]),
+      ...outcomes
+        .filter(({ verdict }) => (verdict.rate ?? rate) !== rate)
+        .map(({ verdict }) => `seed ${verdict.seed} failed at ${verdict.rate} writes a second.`),
       ...((isOwn ? facts?.warnings : facts?.notes) ?? []),
     ],
     samples: outcomes.map(({ verdict, folder }) => sampleOf(verdict, folder)),
