@@ -19,7 +19,7 @@ const CACHE_BLOCKS = 640;
 interface Options {
   readonly guestBlocks: number;
   readonly openVolume: (volume: number) => StoredVolume;
-  /** Resolves once the host has called `take` again. */
+  /** Resolves once the host has called `take` again, and has room for more writes. */
   readonly untilTaken: () => Promise<void>;
 }
 
@@ -55,8 +55,8 @@ export class SiteDisk implements CopyDevice {
     return data;
   }
 
-  write(volume: number, lba: Lba, bytes: Uint8Array): void {
-    const data = new Uint8Array(bytes);
+  /** Keeps `data` without a copy. No task changes a block that it has written. */
+  write(volume: number, lba: Lba, data: Uint8Array): void {
     if (volume === DR_VOLUME) this.#keep(volume, lba, data);
     this.written += 1;
     const epoch = this.flushes + 1;

@@ -19,6 +19,12 @@ import { NO_TRAFFIC, type Program } from "./program.ts";
 import { SiteDisk } from "./site-disk.ts";
 import type { MirroredVolume, StoredVolume } from "./volume.ts";
 
+/**
+ * The copy waits while this many of its writes are incomplete. The blocks of a longer queue outlive
+ * the young generation, and tens of MB of them then wait for a full garbage collection.
+ */
+const INCOMPLETE_MAX = 512;
+
 type Guest = Program & { readonly volume: MirroredVolume };
 
 export interface SiteOptions {
@@ -213,7 +219,9 @@ export class SiteMachine implements Program {
   #untilTaken(): Promise<void> {
     const runs = this.#runs;
     this.wake();
-    return this.#until(() => this.#runs > runs);
+    return this.#until(
+      () => this.#runs > runs && this.#disk.written - this.#completed < INCOMPLETE_MAX,
+    );
   }
 
   #until(isMet: () => boolean): Promise<void> {

@@ -14,7 +14,14 @@ import {
   type SiteRecord,
   type WanMessage,
 } from "./contract/messages.ts";
+import { JournalSlots } from "./journal-slots.ts";
 import type { SitePort } from "./port.ts";
+
+/**
+ * Frames are staged together, up to this many blocks. Each request rewrites a block of the journal's
+ * index, and the disk needs a flush between two writes to one block.
+ */
+const STAGE_BLOCKS = 128;
 
 export class Receiver {
   /** This site's record after the latest durable commit of the session. Null before the first. */
@@ -25,8 +32,8 @@ export class Receiver {
   /** The record of the site that sends. */
   readonly #source: SiteRecord;
   readonly #send: (message: WanMessage) => void;
-  /** The journal slot of each block that has arrived since the last commit. */
-  readonly #journalSlots = new Map<Lba, number>();
+  #journalSlots = new JournalSlots();
+  readonly #unstaged: Block[] = [];
   #hasRequestedRelease = false;
 
   constructor(port: SitePort, source: SiteRecord, send: (message: WanMessage) => void) {
@@ -37,12 +44,15 @@ export class Receiver {
   }
 
   /** @param end whether the batch continues, ends, or ends in a consistent state to commit */
-  onBlocks(blocks: readonly Block[], end: BatchEnd): void {
-    const slots = blocks.map(({ lba }) => this.#journalSlotFor(lba));
+  onBlocks(arrived: readonly Block[], end: BatchEnd): void {
+    this.#unstaged.push(...arrived);
+    if (end === "more" && this.#unstaged.length < STAGE_BLOCKS) return;
+    const blocks = this.#unstaged.splice(0);
+    const slots = blocks.map(({ lba }) => this.#journalSlots.slotFor(lba));
     const { dataEpoch, lineage } = this.#source;
     const isCommit = end === "commit" || end === "final";
-    const commit = isCommit ? { dataEpoch, lineage, count: this.#journalSlots.size } : null;
-    if (isCommit) this.#journalSlots.clear();
+    const commit = isCommit ? { dataEpoch, lineage, count: this.#journalSlots.count } : null;
+    if (isCommit) this.#journalSlots = new JournalSlots();
     this.#port.request({ kind: "stage", blocks, slots, commit }, ({ record }) => {
       // Only the last frame of a batch is acknowledged.
       if (end === "more") return;
@@ -62,13 +72,6 @@ export class Receiver {
     if (this.committed === null || this.#hasRequestedRelease) return;
     this.#hasRequestedRelease = true;
     this.#send({ kind: "release" });
-  }
-
-  /** A block that is sent again before the commit reuses its slot, so the journal cannot fill. */
-  #journalSlotFor(lba: Lba): number {
-    const slot = this.#journalSlots.get(lba) ?? this.#journalSlots.size;
-    this.#journalSlots.set(lba, slot);
-    return slot;
   }
 
   /** Sends the checksums from block `first` to the end of the volume, one range at a time. */

@@ -6,6 +6,7 @@
  * `Site` passes it each guest write and each message of the replica, and calls `advance` at every
  * step. Rule numbers refer to docs/internals/protocol.
  */
+import { BlockSet } from "../pair/state/block-set.ts";
 import { type Instant, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import {
   type BatchEnd,
@@ -21,6 +22,10 @@ import type { SitePort } from "./port.ts";
 const BATCH_EVERY_MS = 20;
 /** At most 2 MiB are buffered. Beyond that only addresses are kept, and the data is read again. */
 export const BUFFER_BLOCKS = 512;
+/** At most 4 MiB are in flight. */
+const WINDOW_BLOCKS = 1_024;
+/** A catch-up reads this much for a batch, so that several batches share the window. */
+const CATCH_UP_BLOCKS = 256;
 /**
  * Batches in flight beyond those that fill the round trip. On a thin link, batches grow instead.
  */
@@ -39,9 +44,9 @@ export class Shipper {
   /** The latest data of blocks to send. */
   readonly #buffered = new Map<Lba, Uint8Array>();
   /** Blocks to send whose data must be read first. */
-  readonly #dirty = new Set<Lba>();
+  readonly #dirty = new BlockSet();
   /** Ranges that await comparison, by their first block. */
-  readonly #replicaChecksums = new Map<Lba, Sums>();
+  readonly #replicaChecksums = new Map<Lba, Uint32Array>();
   /** Unacknowledged batches, oldest first. Only a commit has a checkpoint. */
   readonly #inFlight: { readonly blocks: number; readonly checkpoint: Checkpoint | null }[] = [];
   readonly #comparison = { differing: 0, written: 0 };
@@ -57,14 +62,14 @@ export class Shipper {
   }
 
   onSums(first: Lba, sums: Sums): void {
-    this.#replicaChecksums.set(first, sums);
+    this.#replicaChecksums.set(first, tableOf(first, sums));
   }
 
   onWrite({ lba, data }: Block): void {
     if (this.#buffered.size < BUFFER_BLOCKS || this.#buffered.has(lba)) {
       this.#buffered.set(lba, data);
-      this.#dirty.delete(lba);
-    } else this.#dirty.add(lba);
+      this.#dirty.put(lba, false);
+    } else this.#dirty.put(lba, true);
   }
 
   onAck(): void {
@@ -90,7 +95,7 @@ export class Shipper {
   #isWindowFull(): boolean {
     const batches = SPARE_BATCHES + this.#port.config.rttMs / BATCH_EVERY_MS;
     const blocks = this.#inFlight.reduce((sum, batch) => sum + batch.blocks, 0);
-    return this.#inFlight.length >= batches || blocks >= BUFFER_BLOCKS;
+    return this.#inFlight.length >= batches || blocks + this.#buffered.size > WINDOW_BLOCKS;
   }
 
   #compareNext(): void {
@@ -100,8 +105,8 @@ export class Shipper {
     this.#replicaChecksums.delete(first);
     this.#isReading = true;
     this.#port.request({ kind: "sums", first, count: RANGE_BLOCKS }, ({ sums = [] }) => {
-      const differing = differingBlocks(new Map(sums), new Map(replica));
-      for (const lba of differing) this.#dirty.add(lba);
+      const differing = differingOffsets(tableOf(first, sums), replica);
+      for (const offset of differing) this.#dirty.put(first + offset, true);
       this.#comparison.differing += differing.length;
       this.#comparison.written += sums.length;
       this.#comparedTo += RANGE_BLOCKS;
@@ -110,7 +115,7 @@ export class Shipper {
   }
 
   #readNext(): void {
-    if (this.#dirty.size === 0 || this.#buffered.size >= BUFFER_BLOCKS) return;
+    if (this.#dirty.size === 0 || this.#buffered.size >= CATCH_UP_BLOCKS) return;
     const lbas: Lba[] = [];
     for (const lba of this.#dirty) {
       lbas.push(lba);
@@ -142,8 +147,15 @@ export class Shipper {
   }
 }
 
-function differingBlocks(own: Map<Lba, number>, other: Map<Lba, number>): readonly Lba[] {
-  return [...new Set([...own.keys(), ...other.keys()])].filter(
-    (lba) => (own.get(lba) ?? ZERO_BLOCK_SUM) !== (other.get(lba) ?? ZERO_BLOCK_SUM),
+/** The checksums of a range by offset. A range that was never written takes no memory. */
+function tableOf(first: Lba, sums: Sums): Uint32Array {
+  const table = new Uint32Array(sums.length === 0 ? 0 : RANGE_BLOCKS).fill(ZERO_BLOCK_SUM);
+  for (const [lba, sum] of sums) table[lba - first] = sum;
+  return table;
+}
+
+function differingOffsets(own: Uint32Array, other: Uint32Array): readonly number[] {
+  return [...(own.length > 0 ? own : other).keys()].filter(
+    (offset) => (own[offset] ?? ZERO_BLOCK_SUM) !== (other[offset] ?? ZERO_BLOCK_SUM),
   );
 }

@@ -48,6 +48,7 @@ class Host {
   readonly machine: SiteMachine;
   guest: ReturnType<typeof guestOn> | undefined;
   largestRun = 0;
+  isDiskStalled = false;
   /** A read's result arrives one step late. */
   readonly #answers: (() => void)[] = [];
 
@@ -80,7 +81,7 @@ class Host {
     this.writes.push(...result.writes);
     this.replies.push(...(result.replies ?? []));
     this.largestRun = Math.max(this.largestRun, result.writes.length);
-    this.machine.settle(this.writes.at(-1)?.number ?? 0);
+    if (!this.isDiskStalled) this.machine.settle(this.writes.at(-1)?.number ?? 0);
     for (const answer of this.#answers.splice(0)) answer();
     await setImmediate();
   }
@@ -136,6 +137,18 @@ await t.test("a power loss in a large batch leaves the old copy or the new one",
   }
   t.match([...found.raw].join(), "+", "without the journal, some copies are mixed");
   t.same([...found.recovered], ["1", "2"]);
+});
+
+await t.test("a large batch waits for a slow disk", async (t) => {
+  const host = new Host();
+  await host.receive(1);
+  const before = host.writes.length;
+  host.isDiskStalled = true;
+  const commit = { dataEpoch: 1, lineage: "far", count: BLOCKS };
+  t.equal(await host.reply({ kind: "stage", blocks: [], slots: [], commit }), undefined);
+  t.ok(host.writes.length - before < 768, "less than 3 MiB are queued");
+  host.isDiskStalled = false;
+  t.ok(await host.reply());
 });
 
 await t.test("a promotion ends when the program serves", async (t) => {

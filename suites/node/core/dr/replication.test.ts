@@ -6,7 +6,8 @@
  */
 import t from "tap";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
-import { recoverCopy } from "../../../../node/core/dr/copy.ts";
+import { DR_VOLUME, recoverCopy } from "../../../../node/core/dr/copy.ts";
+import { JournalSlots } from "../../../../node/core/dr/journal-slots.ts";
 import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";
 import { GUEST_BLOCKS, Sites, TestSite } from "./sites.ts";
 
@@ -79,6 +80,31 @@ await t.test("after an outage only the changed blocks are sent", async (t) => {
   sites.run(3_000).primary.write(10, 7);
   sites.isBlocked = false;
   t.has(sites.run(500).primary.last("dr-synced"), { differing: 7, written: 200 });
+});
+
+await t.test("a catch-up fills the window with several batches", async (t) => {
+  const sites = synced();
+  const { primary, recovery } = sites;
+  const writes = t.capture(recovery.device, "write", recovery.device.write.bind(recovery.device));
+  sites.isBlocked = true;
+  primary.write(0, 3_000);
+  const batches = sites
+    .run(500)
+    .primary.sent.flatMap(({ frame }) => (frame?.kind === "blocks" ? frame : []));
+  const inFlight = batches.flatMap(({ blocks }) => blocks).length;
+  t.ok(inFlight > 768 && inFlight <= 1_024, `${inFlight} blocks are in flight`);
+  t.ok(batches.filter(({ end }) => end === "partial").length > 2);
+  sites.isBlocked = false;
+  sites.run(1_500);
+  t.equal(recovery.device.fingerprint(), primary.device.fingerprint());
+  const bookkeeping = writes().filter(({ args }) => args[0] === DR_VOLUME).length - 3_000;
+  t.ok(bookkeeping < 60, `the index and the header took ${bookkeeping} writes`);
+});
+
+await t.test("a block that is staged again keeps its slot", async (t) => {
+  const journal = new JournalSlots();
+  const slots = [1_024, 0, 4_000_000, 1_024, 1_023, 0].map((lba) => journal.slotFor(lba));
+  t.same([slots, journal.count], [[0, 1, 2, 0, 3, 1], 4]);
 });
 
 await t.test("a write is shipped only once it is durable at the source", async (t) => {

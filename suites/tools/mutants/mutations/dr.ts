@@ -11,8 +11,9 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/dr/shipper.ts",
-        find: "(own.get(lba) ?? ZERO_BLOCK_SUM) !== (other.get(lba) ?? ZERO_BLOCK_SUM)",
-        replace: "(other.get(lba) ?? ZERO_BLOCK_SUM) === ZERO_BLOCK_SUM",
+        find: "(own[offset] ?? ZERO_BLOCK_SUM) !== (other[offset] ?? ZERO_BLOCK_SUM)",
+        replace:
+          "(other[offset] ?? ZERO_BLOCK_SUM) === ZERO_BLOCK_SUM && (own[offset] ?? ZERO_BLOCK_SUM) !== ZERO_BLOCK_SUM",
       },
     ],
   },
