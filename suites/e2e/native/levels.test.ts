@@ -2,7 +2,11 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
+import { ackedAt, isUpdate } from "../../../harness/check/dr/cut.ts";
+import { faultsOf } from "../../../harness/check/events.ts";
+import { allOperationsOf } from "../../../harness/check/operations.ts";
+import { transfersChecker } from "../../../harness/check/transactions/transfers.ts";
+import type { HistoryLine, RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
 import { fullSizeTest } from "../../support/size.ts";
@@ -42,21 +46,53 @@ async function run(t: Test, scenario: string, flags: string) {
   const verdict = await runIn(cwd, `own.yaml ${flags}`);
   t.same(problemsOf(verdict), []);
   const runs = join(cwd, ".faultline/runs");
-  const log = readFileSync(join(runs, readdirSync(runs)[0] ?? "", "events.ndjson"), "utf8");
-  return {
-    verdict,
-    events: log
+  const linesOf = <Line>(file: string): readonly Line[] =>
+    readFileSync(join(runs, readdirSync(runs)[0] ?? "", file), "utf8")
       .trim()
       .split("\n")
-      .map((line) => JSON.parse(line) as RunEvent),
-  };
+      .map((line) => JSON.parse(line) as Line);
+  const operations = allOperationsOf(linesOf<HistoryLine>("history.ndjson"));
+  return { verdict, events: linesOf<RunEvent>("events.ndjson"), operations };
+}
+
+/** Compares the verdict's loss with the client's history, without the check that found it. */
+function compareLoss(t: Test, { verdict, events, operations }: Awaited<ReturnType<typeof run>>) {
+  const [promotion] = verdict.dr?.promotions ?? [];
+  t.has(promotion, { site: "recovery", isForced: true, rpoWrites: verdict.lost.acknowledged });
+  const { rpoWrites = 0, rpoMs = 0 } = promotion ?? {};
+  const outageAt = faultsOf(events).find(({ fault }) => fault === "refuse-link")?.at ?? 0;
+  const noticedAt = events.find(
+    (event) => event.what === "dr-lag" && event.link === "disconnected" && event.at > outageAt,
+  )?.at;
+  const promotedAt = events.find((event) => event.what === "dr-role" && event.epoch === 2)?.at ?? 0;
+  const commits = operations.filter((one) => isUpdate(one) && ackedAt(one) < promotedAt);
+  const recoveryPoint = Math.max(...commits.map(ackedAt)) - Math.round(1_000 * rpoMs);
+  const unshipped = commits.filter(({ invokedAt }) => invokedAt > (noticedAt ?? promotedAt));
+  const latest = commits.filter((commit) => ackedAt(commit) > recoveryPoint);
+  const older = commits.filter((commit) => ackedAt(commit) <= recoveryPoint);
+  t.ok(
+    unshipped.some(({ f }) => f === "transfer"),
+    "transfers were committed in the outage",
+  );
+  t.ok(
+    older.some(({ f }) => f === "transfer"),
+    "and before the recovery point",
+  );
+  t.ok(rpoWrites >= unshipped.length, `${rpoWrites} lost include ${unshipped.length} unshipped`);
+  t.ok(rpoWrites <= latest.length, `${rpoWrites} lost are among the latest ${latest.length}`);
+  t.equal(
+    transfersChecker.check({ operations, events, options: {} }).verdict,
+    "fail",
+    "with the lost transfers, the final balances would not follow",
+  );
 }
 
 await t.test(
   "a disaster in a catch-up costs only the latest commits",
   needsGuest("postgres"),
   async (t) => {
-    const { verdict, events } = await run(t, CATCH_UP, "--guest postgres --workload bank");
+    const result = await run(t, CATCH_UP, "--guest postgres --workload bank");
+    const { verdict, events } = result;
     const links = events
       .filter((event) => event.what === "dr-lag" && event.epoch === 1)
       .map(({ link }) => link);
@@ -65,9 +101,11 @@ await t.test(
       "catching-up",
     );
     for (const name of ["bank", "transfers", "consistent-prefix"]) t.ok(whyOf(verdict, name), name);
+    t.match(whyOf(verdict, "bank"), /showed the total 800,/);
     t.match(whyOf(verdict, "file-system"), /^host dr: clean/);
     t.ok(verdict.lost.acknowledged > 0);
     t.equal(verdict.lost.acknowledged, verdict.lost.givenUp);
+    compareLoss(t, result);
   },
 );
 
