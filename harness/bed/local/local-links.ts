@@ -12,8 +12,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
+import type { Micros } from "../../record/types.ts";
 import type { Carried } from "../../rig/bed.ts";
-import type { Geography, LinkDelay } from "../../rig/rig.ts";
+import type { CutKind, Direction, Geography, LinkDelay } from "../../rig/rig.ts";
 import { distanceOf } from "../../rig/sites.ts";
 import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../proxy/link-table.ts";
 import type { LinkControl, ProxyLink } from "../proxy/proxy-links.ts";
@@ -107,6 +108,15 @@ export class LocalLinks extends LinkTable<LinkPlan> {
 
   carried(id: string): Promise<Carried | null> {
     return this.#proxy().carried(proxyNameOf(this.of(id).name));
+  }
+
+  /** The probe in `prepare` then takes a round trip, which is the time that `prepareCut` needs. */
+  override async cut(ids: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
+    const proxies = ids.flatMap((id) => proxiesOf(this.of(id).name));
+    await Promise.all(
+      proxies.map(async ({ name }) => this.#proxy().prepareCut?.(name, kind, direction)),
+    );
+    return super.cut(ids, kind, direction);
   }
 
   /** Ends all probes. Idempotent. */

@@ -38,6 +38,12 @@ export interface ProxyLinks {
   /** Creates all links in one call. A link passes no traffic until its delay is applied. */
   create(links: readonly ProxyLink[]): Promise<void>;
   /**
+   * Adds the toxics of a cut, switched off. When Toxiproxy adds a toxic behind a delay, it delivers
+   * the chunk that the delay holds. Call this at least that delay before `cut`, or the chunk would
+   * escape the cut.
+   */
+  prepareCut(name: string, kind: CutKind, direction: Direction): Promise<void>;
+  /**
    * Cuts a link. Idempotent; a different kind replaces the current cut.
    * - `refuse` closes connections and refuses new ones, always in both directions.
    * - `blackhole` drops bytes but passes the end of a stream, so a process exit is still noticed.
@@ -76,7 +82,7 @@ export type LinkControl = Pick<
   ProxyLinks,
   "cut" | "mend" | "delay" | "carried" | "takeLargestBurst"
 > &
-  Partial<Pick<ProxyLinks, "create">>;
+  Partial<Pick<ProxyLinks, "create" | "prepareCut">>;
 
 /**
  * @param url of the server's API
@@ -92,11 +98,6 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     return chain;
   };
   const isEmbedded = async (): Promise<boolean> => isEmbeddedProxy(await readProxyVersion(url));
-  // Toxiproxy answers an empty list with null, which its client cannot read.
-  const populate = async (links: readonly ProxyLink[]): Promise<Proxies> =>
-    links.length === 0
-      ? {}
-      : server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
   const manage = (links: readonly ProxyLink[], proxies: Proxies, areOld = false) =>
     Promise.all(
       links.map(async ({ name, delayMs }) => {
@@ -115,7 +116,7 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
       const left = known.filter(({ name }) => name.startsWith(prefix));
       await Promise.all(left.map((proxy) => proxy.remove()));
     },
-    create: async (links) => void (await manage(links, await populate(links))),
+    create: async (links) => void (await manage(links, await populate(server, links))),
     async takeOver(links) {
       const kept: Record<string, LinkProxy> = {};
       for (const proxy of Object.values(await server.getAll())) {
@@ -124,15 +125,20 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
         else await proxy.remove();
       }
       const missing = links.filter(({ name }) => !(name in kept));
-      const made = await populate(missing);
+      const made = await populate(server, missing);
       await manage(links, { ...kept, ...made }, true);
+    },
+    async prepareCut(name, kind, direction) {
+      if (kind === "refuse" || !chainOf(name).isDelayed || (await isEmbedded())) return;
+      await chainOf(name).change({ prepared: cutToxics(kind, direction) });
     },
     cut: (name, kind, direction) =>
       chainOf(name).change({
         isEnabled: kind !== "refuse",
         cuts: kind === "refuse" ? [] : cutToxics(kind, direction),
+        prepared: [],
       }),
-    mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
+    mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [], prepared: [] }),
     async delay(name, forward, backward) {
       const isExact = [forward, backward].some(needsEmbedded) && (await isEmbedded());
       await chainOf(name).change({ delays: delayToxics(forward, backward, isExact) });
@@ -169,6 +175,12 @@ export function connect(url: string, logFile?: string): Toxiproxy {
     logFile === undefined ? `See that a Toxiproxy answers at ${url}.` : `Read ${logFile}.`;
   server.api = new ProxyHttp(hint);
   return server;
+}
+
+async function populate(server: Toxiproxy, links: readonly ProxyLink[]): Promise<Proxies> {
+  // Toxiproxy answers an empty list with null, which its client cannot read.
+  if (links.length === 0) return {};
+  return server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
 }
 
 function bodyOf(link: ProxyLink, enabled: boolean) {

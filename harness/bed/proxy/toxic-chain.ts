@@ -24,6 +24,8 @@ interface Wanted {
   readonly isEnabled: boolean;
   readonly delays: readonly ToxicSpec[];
   readonly cuts: readonly ToxicSpec[];
+  /** Cuts that are about to begin. They are added switched off. */
+  readonly prepared: readonly ToxicSpec[];
 }
 
 export class ToxicChain {
@@ -42,7 +44,11 @@ export class ToxicChain {
     this.#server = server;
     this.#proxy = proxy;
     this.#isEnabled = proxy.enabled;
-    this.#wanted = { isEnabled: proxy.enabled, delays: [], cuts: [] };
+    this.#wanted = { isEnabled: proxy.enabled, delays: [], cuts: [], prepared: [] };
+  }
+
+  get isDelayed(): boolean {
+    return this.#wanted.delays.length > 0;
   }
 
   /** Reads the toxics that an earlier owner left on the proxy. */
@@ -97,6 +103,9 @@ export class ToxicChain {
       if (cut !== undefined) await this.#set(cut, true);
       if (oldCut !== undefined) await this.#set(oldCut, false);
     }
+    for (const toxic of own(this.#wanted.prepared)) {
+      if (cut === undefined && !this.#applied.has(toxic.name)) await this.#set(toxic, false);
+    }
     const old = own(this.#applied.values());
     const wanted = own(this.#wanted.delays);
     if (cut !== undefined || isDeepStrictEqual(new Set(old), new Set(wanted))) return;
@@ -114,7 +123,7 @@ export class ToxicChain {
     if (drainMs > 0) await sleep(drainMs);
     const isKnown = this.#applied.has(name);
     const path = `${this.#proxy.getPath()}/toxics${isKnown ? `/${name}` : ""}`;
-    if (!isOn && type === "timeout") {
+    if (!isOn && isKnown && type === "timeout") {
       // Removing a blackhole closes its connections, which cannot go on with bytes missing.
       await impatient.delete(path);
       this.#applied.delete(name);

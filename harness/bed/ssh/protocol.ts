@@ -68,7 +68,8 @@ export interface NetworkCalls {
   unwatch(peer: Place): readonly Silence[];
 }
 
-export interface ProcessCalls extends Omit<LinkControl, "takeLargestBurst" | "create"> {
+export interface ProcessCalls
+  extends Omit<LinkControl, "takeLargestBurst" | "create" | "prepareCut"> {
   /** Holds the cluster number in place of an earlier one. Returns an endpoint in use, or null. */
   reserve(reservation: Endpoint, endpoints: readonly Endpoint[]): Promise<Endpoint | null>;
   /** Returns the proxy's name for records. */

@@ -67,6 +67,22 @@ for (const [title, source] of SOURCES) {
     },
   );
 
+  await t.test(`${title}: a prepared cut stops the bytes in flight`, async (t) => {
+    const { links, name, open, echo } = await setUp(t, source, 31);
+    await links.delay(name, by(60_000), by(0));
+    const arrives = async (text: string): Promise<boolean> => {
+      const live = await open();
+      live.send(text);
+      t.ok(await isSilent(live), "the bytes are in flight");
+      await links.cut(name, "blackhole", "forward");
+      return eventually(() => echo.received().includes(text), 3 * LOOK_MS);
+    };
+    await links.prepareCut(name, "blackhole", "forward");
+    t.notOk(await arrives("prepared"));
+    await links.mend(name);
+    t.equal(await arrives("sudden"), source.kind !== "embedded", "the control");
+  });
+
   await t.test(`${title}: blackhole in one direction lets the other through`, async (t) => {
     const { links, name, open, echo } = await setUp(t, source, 41);
     const live = await open();
