@@ -20,8 +20,7 @@ import { needsImage } from "../support/vm-image.ts";
 t.setTimeout(3_600_000);
 /** An image that `buildDebianImage` has made before. */
 const BUILT = process.env["FAULTLINE_DEBIAN_IMAGE"];
-const canBuild =
-  process.getuid?.() === 0 && spawnSync("/usr/sbin/debootstrap", ["--version"]).status === 0;
+const canBuild = process.getuid?.() === 0 && spawnSync("debootstrap", ["--version"]).status === 0;
 const skip =
   needsImage().skip || (BUILT === undefined && !canBuild && "needs root and debootstrap");
 const ROWS_PER_COMMIT = 200;
