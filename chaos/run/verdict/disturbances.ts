@@ -9,13 +9,15 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import { concerns } from "../../../harness/record/by-vm.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
-import type { RunEvent } from "../../../harness/record/types.ts";
+import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
+import { spanOf } from "../../../reports/model/figures.ts";
 import { faultOf } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
+import type { Measured } from "./misses.ts";
 
 export interface Disturbance {
   readonly excuse: Excuse;
@@ -29,7 +31,7 @@ const THROUGHOUT: readonly Gap[] = [{ from: 0, to: Number.POSITIVE_INFINITY }];
 /** A host reports its stalls once in this time. */
 const STALL_WINDOW_US = 2_000_000;
 
-export function disturbancesIn(evidence: Evidence): readonly Disturbance[] {
+export function disturbancesIn(evidence: Measured): readonly Disturbance[] {
   const finders = [
     starvationIn,
     linkOutageIn,
@@ -158,11 +160,30 @@ function rateLimitIn({ lines, events, watchedTo }: Evidence): Disturbance | unde
 }
 
 /** The test began before the stack was set up. A job may exit or lock tables. */
-export function lateJobIn({ events }: Evidence): Disturbance | undefined {
-  const jobs = eventsNamed(events, "late-jobs").flatMap(({ services = [] }) => services);
+export function lateJobIn(evidence: Measured): Disturbance | undefined {
+  const jobs = eventsNamed(evidence.events, "late-jobs").flatMap(({ services = [] }) => services);
   if (jobs.length === 0) return undefined;
   const why = `a job was still running under the load: ${jobs.join(", ")} (set its label faultline.job)`;
-  return { excuse: "late-job", why, spans: THROUGHOUT, explains: ["time", "outcome", "exits"] };
+  const spans = jobs.map((job) => ({ from: 0, to: endOfJob(job, evidence) }));
+  return { excuse: "late-job", why, spans, explains: ["time", "outcome", "exits"] };
+}
+
+/**
+ * A job acts until its last exit. One that failed has left the set-up incomplete, which can keep
+ * the application from ever recovering.
+ */
+function endOfJob(job: string, { events, convergedAt, figures }: Measured): Micros {
+  const never = Number.POSITIVE_INFINITY;
+  const ofJob = ({ process }: { readonly process?: string }): boolean => process === job;
+  const exit = eventsNamed(events, "exit").findLast(ofJob);
+  const startedAt = eventsNamed(events, "started").findLast(ofJob)?.at ?? 0;
+  const hasRecovered =
+    convergedAt !== null && (figures?.recovery ?? []).every((it) => Number.isFinite(spanOf(it)));
+  if (exit !== undefined && exit.at >= startedAt)
+    return exit.status === 0 || hasRecovered ? exit.at : never;
+  // Only a job that completes before the first fault leaves no exit in the record.
+  const faultAt = faultsOf(events)[0]?.at ?? never;
+  return startedAt < faultAt ? faultAt : never;
 }
 
 /**

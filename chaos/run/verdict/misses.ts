@@ -37,6 +37,8 @@ export function missesOf(
         : { ...wait, excessUs: 1_000 * (lateMs - plan.deadlineMs) },
     ];
   }
+  const exits = concern === "exits" ? exitsBehind(result, run) : [];
+  if (exits.length > 0) return exits;
   // One failover more, at any time, changes the roles and the counts.
   if (concern !== "time") return [{ from: 0, to: faultPhase(run).to, excessUs: 0 }];
   const limit = limitFor(plan.expect.interruptionMaxMs, plan.bed);
@@ -75,6 +77,16 @@ function missesOfGate(
     .map((gap) => ({ ...gap, excessUs: lengthOutside(gap, pauses) - 1_000 * limit }))
     .filter((miss) => miss.excessUs > 0);
   return [{ ...phase, excessUs }, ...tooLong];
+}
+
+/** The moment before each unexpected exit, or before the last crash of each crash loop. */
+function exitsBehind({ name }: CheckResult, { events }: Evidence): readonly Miss[] {
+  const all = eventsNamed(events, "exit");
+  const lastCrashes = eventsNamed(events, "stability")
+    .flatMap(({ crashing = [] }) => crashing)
+    .flatMap(({ service }) => all.findLast(({ process }) => process === service) ?? []);
+  const exits = name === "stability" ? lastCrashes : all.filter(({ expected }) => !expected);
+  return exits.map(({ at }) => ({ from: at - 1, to: at, excessUs: 0 }));
 }
 
 /** A wait that never ended has no excess. The disturbance must then outweigh the undisturbed time. */

@@ -87,7 +87,7 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
   mutant("a late job excuses nothing", DISTURBANCES, "lateJobIn,", ""),
   mutant("every run counts as having a late job", DISTURBANCES, "jobs.length === 0", "false"),
   mutant("stranded clients excuse nothing", DISTURBANCES, "strandedIn,", ""),
-  mutant("all clients count as stranded", DISTURBANCES, "?.at ?? never", "?.at ?? 0"),
+  mutant("all clients count as stranded", DISTURBANCES, "own)?.at ?? never", "own)?.at ?? 0"),
   mutant("a rate limit excuses nothing", DISTURBANCES, "rateLimitIn,", ""),
   mutant(
     "every error counts as a rate limit",
