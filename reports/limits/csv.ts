@@ -51,6 +51,7 @@ export function renderLimitsCsv({ sweep, curves, dr, objectives }: Findings): st
         (point: Point) => point.estimates[nameOf(metric)]?.value ?? null,
       ]),
     ),
+    peak_divergence_blocks: (point) => point.peakBlocks ?? null,
   };
   const rows = [...curves, { level: "dr", points: dr }].flatMap(({ level, points }) =>
     points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),

@@ -12,7 +12,8 @@ export const DR_TITLE = "DR: the pair at one site, an asynchronous copy at the d
 
 export const DR_LEGEND =
   `DR lag and loss are at ${DR_WRITES_PER_SECOND} writes/s. The loss is that of one disaster ` +
-  "per point, and its downtime assumes an operator who fails over at once.";
+  "per point, and its downtime assumes an operator who fails over at once. " +
+  "Divergent: the most blocks in which the copies differed.";
 
 export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
   return [
@@ -23,6 +24,7 @@ export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
       ms: (point) => whole(point.dr?.rpoMs ?? null),
     }),
     group("downtime", { ms: (point) => whole(point.downtimeMs) }),
+    group("divergent", { peak: (point) => whole(point.peakBlocks ?? null) }),
     group("", { "": (point) => (point.usable ? "" : "busy") }),
   ];
 }
