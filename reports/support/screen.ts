@@ -40,7 +40,7 @@ export function wrap(text: string, width: number): readonly string[] {
 }
 
 /** A word with the spaces before it. A command counts as one word, so that it can be pasted. */
-const MESSAGE_WORD = / *(?:(?<=(?:Run|Example): ).+?(?:\.(?= [A-Z])|$)|(?:`[^`]*`|[^ ])+)/g;
+const MESSAGE_WORD = / *(?:(?<=(?:Run|Example): )[^`]+?(?:\.(?= [A-Z`])|$)|(?:`[^`]*`|[^ ])+)/g;
 
 /** Wraps the long lines of an error message, and indents what continues them. */
 export function wrapMessage(

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { wrapMessage } from "../../../reports/support/screen.ts";
 import { commandHere } from "./here.ts";
 
 await t.test("an error fits 80 columns, and keeps its command whole", async (t) => {
@@ -18,6 +19,13 @@ await t.test("an error fits 80 columns, and keeps its command whole", async (t) 
   });
   t.match(stderr, `\`pnpm exec faultline suite ${file}\``);
   t.notMatch(stderr, /.{81}/);
+});
+
+await t.test("a hint with two commands is wrapped between them", async (t) => {
+  const { err } = await commandHere(t.testdir(), "fault", "kill", "a");
+  const wrapped = wrapMessage(err, { width: 80, messageWidth: 80, colour: false, isTty: false });
+  t.match(wrapped, /`[^`\n]*fault kill-host --on a`[\s\S]*`[^`\n]*fault list`/);
+  t.notMatch(wrapped, /.{81}/);
 });
 
 await t.test("a time limit without a unit says how it is read", async (t) => {
