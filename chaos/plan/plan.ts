@@ -38,6 +38,7 @@ import {
   planStepsSchema,
   type ScenarioStep,
 } from "./steps.ts";
+import { stepsDigestOf } from "./steps-digest.ts";
 import { systemEntries } from "./system.ts";
 import { clusterSpec, drEntries, policySchema } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
@@ -101,6 +102,8 @@ const planSchema = v.strictObject({
     choosesRate: v.exactOptional(v.boolean()),
   }),
   steps: planStepsSchema,
+  /** Equal for all seeds of a scenario (steps-digest.ts). Random plans and suites have none. */
+  stepsDigest: v.exactOptional(v.string()),
   /** The `wait` steps after the last fault or command. */
   waitAfterMs: v.exactOptional(countSchema),
   converge: convergeSchema,
@@ -158,6 +161,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     topology,
     workload: sharedByVms(loadOf(scenario, options, clientSitesOf(scenario, topology)), topology),
     ...stepsOf(scenario, seed),
+    ...(!scenario.swarm && { stepsDigest: stepsDigestOf(scenario) }),
     converge: scenario.converge,
     budget: scenario.budget,
     deadlineMs: scenario.deadlineMs,

@@ -44,9 +44,13 @@ export function casesOf(results: Results): readonly TestCase[] {
 
 /** Findings about the batch as a whole. They decide the verdict but are not counted as runs. */
 export function batchCases({ baseline, problems, shard }: Results): readonly TestCase[] {
-  // A shard may hold only new scenarios, but a whole batch must have something to compare.
+  // A shard may hold only new scenarios, but a whole batch must have something to compare. A
+  // repair is a result of the comparison too.
   const isEmptyComparison =
-    shard === null && baseline?.compared.length === 0 && baseline.missing === undefined;
+    shard === null &&
+    baseline?.compared.length === 0 &&
+    baseline.missing === undefined &&
+    baseline.repaired === undefined;
   return [
     ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }): TestCase => {
       return { group: scenario, name: "regression", status: verdict, why: [why] };

@@ -14,8 +14,9 @@ export function comparisonTable(summary: RunSummary): readonly (readonly string[
   const rows = (summary.baseline?.changes ?? []).map((change) => {
     const statuses = (cases.get(change.scenario) ?? []).map(({ status }) => status);
     const worst = worstVerdict(["pass", ...statuses]);
+    const isRepaired = summary.baseline?.repaired?.includes(change.scenario) === true;
     return [
-      worst === "pass" && change.notCompared !== undefined ? "no pair" : worst,
+      worst === "pass" && change.notCompared !== undefined && !isRepaired ? "no pair" : worst,
       change.scenario,
       cellOf(change, "downtimeMs"),
       cellOf(change, "redundancyMs"),
@@ -36,7 +37,7 @@ function cellOf({ before, after }: Change, figure: keyof Change["after"][number]
 
 export function baselineNotes({ baseline, project }: RunSummary): readonly string[] {
   if (baseline === null) return [];
-  const { compared, unmatched, regressions, changes = [], missing } = baseline;
+  const { compared, unmatched, regressions, changes = [], repaired, missing } = baseline;
   if (missing !== undefined)
     return [
       `No baseline: ${missing} has no summary.json, so nothing was compared. It has expired, or no build has stored it yet.`,
@@ -46,6 +47,7 @@ export function baselineNotes({ baseline, project }: RunSummary): readonly strin
   return [
     `Before: ${revisionText(baseline.project)}. After: ${revisionText(project)}.`,
     `${compared.length} compared, ${regressions.length} slower. Medians of the seeds; diverged is the peak in blocks.`,
+    ...(repaired === undefined ? [] : [`Repaired since the baseline: ${repaired.join(", ")}.`]),
     ...[...groupBy(unmatched, reasonOf)].map(
       ([why, names]) => `Not compared: ${names.join(", ")}; ${why}.`,
     ),

@@ -70,6 +70,8 @@ export interface Comparison {
   /** Scenarios with no passing baseline run of the same series and seed. */
   readonly unmatched: readonly string[];
   readonly regressions: readonly Regression[];
+  /** Scenarios that pass now, and had a run that did not pass in the baseline. */
+  readonly repaired?: readonly string[];
 }
 
 export interface Shard {

@@ -7,7 +7,7 @@ import { median } from "../../harness/check/stats.ts";
 import { counted, formatMs } from "../model/format.ts";
 import { groupBy, known } from "../model/lists.ts";
 import { allowedRise, METRICS } from "../model/regression.ts";
-import { type SeriesId, seriesKey } from "../model/series.ts";
+import { type SeriesId, seriesKey, withStepsOf } from "../model/series.ts";
 import type { Build, RunPoint } from "./builds.ts";
 import { BUILDS, type Step, stepsIn } from "./steps.ts";
 
@@ -56,14 +56,17 @@ interface Share {
 /** By scenario. */
 export function trendsOf(builds: readonly Build[]): readonly Trend[] {
   const shares = new Map<string, Share[]>();
-  for (const build of builds.toSorted((left, right) => left.date.localeCompare(right.date))) {
-    for (const [key, runs] of groupBy(build.runs, seriesKey)) {
+  const sorted = builds.toSorted((left, right) => left.date.localeCompare(right.date));
+  const trunk = trunkOf(builds);
+  const seriesIn = seriesFinder(sorted, trunk);
+  for (const build of sorted) {
+    const points = build.runs.map((run) => ({ ...run, ...seriesIn(run) }));
+    for (const [key, runs] of groupBy(points, seriesKey)) {
       const earlier = shares.get(key) ?? [];
       earlier.push({ build, runs });
       shares.set(key, earlier);
     }
   }
-  const trunk = trunkOf(builds);
   return [...shares.keys()].sort().flatMap((key) => {
     const branches = groupBy(shares.get(key) ?? [], ({ build }) => build.project.branch ?? "");
     return [...branches.values()].map((own) => {
@@ -72,6 +75,15 @@ export function trendsOf(builds: readonly Build[]): readonly Trend[] {
       return trendOf(own, lead.slice(-BUILDS.around));
     });
   });
+}
+
+/** A run that was stored without its steps gets the first that are known, the trunk's if any. */
+function seriesFinder(sorted: readonly Build[], trunk: string): (run: RunPoint) => SeriesId {
+  const withSteps = [...sorted.filter(({ project }) => project.branch === trunk), ...sorted]
+    .flatMap(({ runs }) => runs)
+    .filter(({ conditions }) => conditions?.["steps"] !== undefined);
+  const byScenario = groupBy(withSteps, ({ scenario }) => scenario);
+  return (run) => withStepsOf(byScenario.get(run.scenario)?.[0] ?? run, run);
 }
 
 /** The branch that the others start from: `main`, `master`, or else that of the oldest build. */

@@ -11,6 +11,7 @@ import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatBlocks, formatMs, revisionText, whole } from "../model/format.ts";
 import { gatesOverRuns } from "../model/gates.ts";
 import { matrixOf } from "../model/matrix.ts";
+import type { Regression } from "../model/regression.ts";
 import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
@@ -37,6 +38,8 @@ export interface Batch {
   readonly notes: readonly string[];
   /** Of the command that made the runs, if one did. It has their commit and their baseline. */
   readonly summary?: RunSummary | undefined;
+  /** Each gets one row, beside those of its scenario's runs. */
+  readonly regressions: readonly Regression[];
   /** Empty unless the runs are of several builds. */
   readonly trends: readonly Trend[];
 }
@@ -57,7 +60,9 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
   const project = batch.summary?.project;
   const origin = project?.commit ? ` · ${revisionText(project)}` : "";
   const builds = buildsIn(batch.trends).size;
-  const services = serviceTableOf(runs, [], batch.skipped);
+  const { regressions } = batch;
+  const slower = regressions.map(({ scenario }) => scenario);
+  const services = serviceTableOf(runs, slower, batch.skipped);
   const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
   const failed = runs
     .filter(({ verdict }) => verdict !== "pass" && services === null)
@@ -76,6 +81,9 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
       batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
     ),
     tested !== null && callout("pass", "Exercised", tested),
+    regressions.map(({ scenario, verdict, why }) =>
+      callout(verdict, "Regression", `${scenario}: ${why}`),
+    ),
     comparisonSection(batch.summary),
     changesSection(batch.trends),
     services !== null && [
@@ -93,11 +101,11 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
     ),
     runs.length > 0 &&
       services === null && [
-        cards(totalsOf(runs)),
+        cards(totalsOf(runs, regressions.length)),
         gateSection(runs, link),
         matrixSection(matrixOf(runs), link),
         historySection(batch.trends),
-        runList(runs, link),
+        runList(runs, regressions, link),
       ],
     services === null &&
       skipped.length > 0 &&
@@ -115,7 +123,19 @@ function gateSection(runs: readonly VerdictDocument[], link: LinkToRun): Content
   return rows.length > 0 && section("Gates", table(["Result", "Held in", "Worst run"], rows));
 }
 
-function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
+function runList(
+  runs: readonly VerdictDocument[],
+  regressions: readonly Regression[],
+  link: LinkToRun,
+): Html {
+  const slower = regressions.map(({ scenario, verdict, why }): readonly Content[] => [
+    badge(verdict),
+    html`<span class="nowrap">${scenario}</span>`,
+    false,
+    false,
+    false,
+    html`<div class="prose">regression: ${why}</div>`,
+  ]);
   const rows = runs
     .slice(0, SHOWN.rows)
     .map((run) => [
@@ -130,7 +150,10 @@ function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
     "Runs",
     searchable(
       "Search runs",
-      table(["Result", "Scenario", "Seed", "Downtime", "Peak divergence", "Problem"], rows),
+      table(
+        ["Result", "Scenario", "Seed", "Downtime", "Peak divergence", "Problem"],
+        [...slower, ...rows],
+      ),
     ),
     runs.length > rows.length && note(`Showing the worst ${whole(rows.length)} runs.`),
   );

@@ -1,5 +1,4 @@
-/** The figures that can regress, and how a regression shows in the run that has it. */
-import type { VerdictDocument } from "../../harness/record/types.ts";
+/** The figures that can regress. A regression belongs to a scenario, and fails none of its runs. */
 
 export interface Regression {
   readonly scenario: string;
@@ -19,17 +18,4 @@ export type Metric = (typeof METRICS)[number];
 
 export function allowedRise({ floorMs, share }: Metric, fromMs: number): number {
   return Math.max(floorMs, share * fromMs);
-}
-
-/** A run as reports show it: one that passed its own checks takes the regression's result. */
-export function withRegression<Run extends { readonly verdict: VerdictDocument }>(
-  run: Run,
-  regressions: readonly Regression[] = [],
-): Run {
-  const { tested: _tested, ...own } = run.verdict;
-  const found = regressions.find(({ scenario }) => scenario === own.scenario);
-  if (found === undefined || own.verdict !== "pass") return run;
-  const { verdict, why } = found;
-  const checks = [{ name: "regression", verdict, why }, ...own.checks];
-  return { ...run, verdict: { ...own, verdict, checks } };
 }

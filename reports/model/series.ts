@@ -1,6 +1,7 @@
 /**
  * Defines a series: the runs whose figures may be compared. They share their scenario, test bed,
- * level and conditions (guest, topology, timeouts and load). Baselines and the history both use it.
+ * level and conditions (steps, guest, topology, timeouts and load). Baselines and the history both
+ * use it.
  */
 import { usesServices } from "../../harness/record/beds.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
@@ -30,9 +31,16 @@ export function seriesKey({ scenario, setting, conditions }: SeriesId): string {
 export function differencesBetween(before: SeriesId, after: SeriesId): readonly string[] {
   if (before.setting !== after.setting) return [`${before.setting} → ${after.setting}`];
   if (before.conditions === undefined || after.conditions === undefined) return [];
-  return differingIn([before, after]).map(
+  return differingIn([withStepsOf(after, before), withStepsOf(before, after)]).map(
     (name) => `${name} ${conditionOf(before, name)} → ${conditionOf(after, name)}`,
   );
+}
+
+/** A series that was stored without its steps is taken to have those of `other`. */
+export function withStepsOf(other: SeriesId, series: SeriesId): SeriesId {
+  const steps = other.conditions?.["steps"];
+  if (steps === undefined || series.conditions === undefined) return series;
+  return { ...series, conditions: { steps, ...series.conditions } };
 }
 
 /** The setting, and the conditions that tell this series from the others of its scenario. */

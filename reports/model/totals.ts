@@ -21,7 +21,8 @@ export function worstFirst(runs: readonly ReportedRun[]): readonly ReportedRun[]
     .map(({ run }) => run);
 }
 
-export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
+/** @param slower how many scenarios regressed */
+export function totalsOf(runs: readonly VerdictDocument[], slower = 0): readonly Fact[] {
   const total = (label: string, figure: "lostWrites" | "silentBlocks", givenUp = 0): Fact => {
     const checked = known(runs.map((run) => figuresOf(run)[figure]));
     if (checked.length === 0) return unknown(label, "not checked");
@@ -33,7 +34,7 @@ export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
     return { ...fact, detail: `${whole(givenUp)} given up; ${detail}`, tone: tone ?? "unknown" };
   };
   return [
-    passed(runs),
+    passed(runs, slower),
     longestDowntime(runs),
     ...highestDivergence(runs),
     total("lost writes", "lostWrites", sum(runs.map((run) => lossOf(run).givenUp ?? 0))),
@@ -46,13 +47,14 @@ export function caveatsOf(runs: readonly VerdictDocument[]): readonly string[] {
   return [...new Set(runs.flatMap((run) => figuresOf(run).caveats.map(({ kind }) => kind)))];
 }
 
-function passed(runs: readonly VerdictDocument[]): Fact {
+function passed(runs: readonly VerdictDocument[], slower: number): Fact {
   const others = runs.filter(({ verdict }) => verdict !== "pass");
   const groups = groupBy(others, ({ verdict }) => (verdict === "fail" ? "failed" : verdict));
+  const counts = [...groups].map(([word, { length }]) => `${whole(length)} ${word}`);
   return {
     label: "passed",
     value: `${whole(runs.length - others.length)} of ${whole(runs.length)}`,
-    detail: [...groups].map(([word, { length }]) => `${whole(length)} ${word}`).join(", "),
+    detail: [...counts, ...(slower > 0 ? [`${whole(slower)} slower`] : [])].join(", "),
   };
 }
 

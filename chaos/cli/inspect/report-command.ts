@@ -1,7 +1,7 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 
 import { existsSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { isLiveFolder } from "../../../harness/record/incidents.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
@@ -14,7 +14,6 @@ import { renderHistory } from "../../../reports/html/history.ts";
 import { renderLiveReport } from "../../../reports/html/live.ts";
 import { renderReport } from "../../../reports/html/report.ts";
 import type { ReportedRun } from "../../../reports/model/details.ts";
-import { withRegression } from "../../../reports/model/regression.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 import { renderChanges } from "../../../reports/text/history.ts";
@@ -78,31 +77,30 @@ function reportOfResults(
 }
 
 function pageOfRuns(
-  stored: readonly ReportedRun[],
+  runs: readonly ReportedRun[],
   summaries: readonly RunSummary[],
   trends: readonly Trend[],
   leftOut: readonly string[],
 ): string {
-  const byRun = new Map(
-    summaries.flatMap((summary) =>
-      summary.runs.map(({ record }) => [basename(record), summary] as const),
-    ),
-  );
-  const runs = stored.map((run) =>
-    withRegression(run, byRun.get(basename(run.record))?.baseline?.regressions),
-  );
+  const regressions = summaries.flatMap(({ baseline }) => baseline?.regressions ?? []);
   const notes = [...summaries.flatMap(({ problems }) => problems), ...leftOut];
   const verdict = worstVerdict([
     ...runs.map((run) => run.verdict.verdict),
     ...notes.map(() => "unknown"),
-    ...summaries.flatMap(({ baseline }) => baseline?.regressions ?? []).map((it) => it.verdict),
+    ...regressions.map((regression) => regression.verdict),
   ]);
   const commits = new Set(
     trends.flatMap(({ builds }) => builds.map(({ project }) => project.commit)),
   );
   const hasHistory = commits.size > 1 || trends.some(({ builds }) => builds.length > 1);
   const summary = summaries.length === 1 ? summaries[0] : undefined;
-  return renderReport(runs, { verdict, notes, summary, trends: hasHistory ? trends : [] });
+  return renderReport(runs, {
+    verdict,
+    notes,
+    summary,
+    regressions,
+    trends: hasHistory ? trends : [],
+  });
 }
 
 function writeReport(page: string, output: string, shell: Shell): void {

@@ -45,6 +45,7 @@ export async function compareWithBaseline(
   const changes: Change[] = [];
   const compared: string[] = [];
   const unmatched: string[] = [];
+  const repaired: string[] = [];
   const regressions: Regression[] = [];
   for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
     const pairs = all.map((now) => ({ now, old: earlier.get(pairKey(now)) }));
@@ -52,6 +53,8 @@ export async function compareWithBaseline(
     const passed = alike.map(({ now }) => now);
     changes.push(changeOf(scenario, alike.length > 0 ? alike : pairs));
     (passed.length > 0 ? compared : unmatched).push(scenario);
+    const hadTrouble = pairs.some(({ old }) => old !== undefined && !hasPassed(old));
+    if (hadTrouble && all.every(hasPassed)) repaired.push(scenario);
     const { reasons, isUnconfirmed = false } = await confirmedIncreases(earlier, passed, rerun);
     if (reasons.length === 0) continue;
     // The median is unaffected while fewer than half of the runs are overloaded.
@@ -62,8 +65,9 @@ export async function compareWithBaseline(
     regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
   }
   const { commit, project, missing } = baseline;
-  if (missing !== undefined) return { commit, missing, compared, unmatched, regressions };
-  return { commit, ...(project && { project }), compared, unmatched, regressions, changes };
+  const found = { compared, unmatched, regressions, ...(repaired.length > 0 && { repaired }) };
+  if (missing !== undefined) return { commit, missing, ...found };
+  return { commit, ...(project && { project }), ...found, changes };
 }
 
 interface Pair {

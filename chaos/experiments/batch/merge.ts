@@ -43,19 +43,21 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
     inherited.push(...uncompared.map(({ file }) => `${file} ran without the others' --baseline`));
   }
   const skipped = parts.flatMap((part) => part.skipped);
+  const runs = inRunOrder(parts.flatMap((part) => part.runs));
+  const comparisons = parts.flatMap(({ baseline }) => baseline ?? []);
   return {
     command: first.command,
     commit: first.commit,
     ...(first.date !== undefined && { date: first.date }),
     project: first.project ?? { commit: null, branch: null },
-    runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
+    runs,
     tests: parts.flatMap(({ tests }) => tests),
     campaign,
     // Each shard lists the scenarios that cannot run, but only its own cells: the pairs of fault
     // and service in a compose file's table.
     skipped: [...new Map(skipped.map((note) => [note.scenario, note])).values()],
     problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],
-    baseline: joinComparisons(parts.flatMap(({ baseline }) => baseline ?? [])),
+    baseline: joinComparisons(comparisons, runs),
     shard: null,
   };
 }
@@ -109,7 +111,7 @@ function oneOfEach(all: readonly Part[]): { parts: readonly Part[]; problems: re
   return { parts, problems };
 }
 
-function joinComparisons(all: readonly Comparison[]): Comparison | null {
+function joinComparisons(all: readonly Comparison[], runs: readonly RunEntry[]): Comparison | null {
   const first = all.find(({ missing }) => missing === undefined) ?? all[0];
   if (first === undefined) return null;
   const compared = new Set(all.flatMap((part) => part.compared));
@@ -118,8 +120,14 @@ function joinComparisons(all: readonly Comparison[]): Comparison | null {
     all.flatMap((part) => part.regressions),
     ({ scenario }) => scenario,
   );
+  // Another shard may hold a seed that still fails.
+  const repaired = [...new Set(all.flatMap((part) => part.repaired ?? []))].filter((name) =>
+    runs.every(({ verdict }) => verdict.scenario !== name || verdict.verdict === "pass"),
+  );
+  const { repaired: _ofFirst, ...shared } = first;
   return {
-    ...first,
+    ...shared,
+    ...(repaired.length > 0 && { repaired: repaired.sort() }),
     ...(first.changes && { changes: joinChanges(all.flatMap(({ changes = [] }) => changes)) }),
     compared: [...compared].sort(),
     unmatched: [...unmatched].filter((name) => !compared.has(name)).sort(),

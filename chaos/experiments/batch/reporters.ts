@@ -12,7 +12,6 @@ import { renderMarkdown } from "../../../reports/ci/markdown.ts";
 import { headline } from "../../../reports/ci/overview.ts";
 import type { RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
-import { withRegression } from "../../../reports/model/regression.ts";
 import { encodeHistory } from "./history-file.ts";
 import type { ReporterChoice } from "./reporter-names.ts";
 import { kindOf } from "./select.ts";
@@ -151,8 +150,8 @@ async function renderHtml(summary: RunSummary): Promise<string> {
       .filter((test) => isTrouble(test) && test.run === undefined && test.name !== "regression")
       .map(({ group, name, why }) => `${group}, ${name}: ${why.join(" ")}`),
   ];
-  const shown = runs.map((run) => withRegression(run, summary.baseline?.regressions));
-  return renderReport(shown, { verdict, skipped, notes, summary });
+  const regressions = summary.baseline?.regressions ?? [];
+  return renderReport(runs, { verdict, skipped, notes, summary, regressions });
 }
 
 function whyUnwritable(path: string): string | null {

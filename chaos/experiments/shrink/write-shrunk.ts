@@ -142,7 +142,8 @@ export function scenarioText(plan: Plan, name: string, head: readonly string[]):
     bootDelayMs,
     workload: plan.workload.name,
   });
-  const unsaid = differences({ ...again, scenario: plan.scenario }, plan, "");
+  const { scenario, stepsDigest } = plan;
+  const unsaid = differences({ ...again, scenario, stepsDigest }, plan, "");
   const comments = [...head, ...unsaid.map((field) => `Omitted: ${field}`)];
   return { text: `${comments.map((line) => `# ${line}\n`).join("")}${body}`, unsaid };
 }

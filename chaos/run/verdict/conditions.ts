@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import * as v from "valibot";
 import { usesRealSites } from "../../../harness/record/beds.ts";
+import { cellOf } from "../../../harness/record/cells.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -21,17 +22,16 @@ const NO_CONDITIONS: readonly string[] = ["seed", "level", "preferred", "bootDel
 /** Between the user's own sites these are measured, so they differ in every run. */
 const MEASURED = { linkDelayMs: undefined, quorumRtt: undefined, assumedRtt: undefined } as const;
 
-export function conditionsOf({
-  bed,
-  topology,
-  workload,
-  swarm,
-}: Plan): Readonly<Record<string, string>> {
+export function conditionsOf(plan: Plan): Readonly<Record<string, string>> {
+  const { bed, topology, workload, swarm } = plan;
+  // The steps of a table's cell follow the compose file, and a longer stop there is a regression.
+  const stepsDigest = cellOf(plan) === null ? plan.stepsDigest : undefined;
   const { system, guest } = topology;
   const fields = {
     system,
     guest,
     workload: workload.name,
+    steps: stepsDigest && `#${stepsDigest}`,
     ...optionsOf("option", topology.options),
     // A random plan draws the others from its seed.
     ...(!swarm && { ...changedIn(topology), ...loadOf(workload) }),

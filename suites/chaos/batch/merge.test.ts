@@ -52,6 +52,17 @@ await t.test("complete shards that pass merge as pass", async (t) => {
     t.match(merged(changesOf), passed);
 });
 
+await t.test("a repair in one shard counts unless another shard still fails", async (t) => {
+  const unpaired = { ...COMPARED, compared: [], unmatched: ["a/b"] };
+  const repairedIn2 = (index: number): Partial<Results> => ({
+    baseline: index === 2 ? { ...unpaired, repaired: ["a/b"] } : unpaired,
+  });
+  t.match(merged(repairedIn2), { verdict: "pass", baseline: { repaired: ["a/b"] } });
+  const runs = [entry(100, { seed: 3, verdict: "fail" })];
+  const failing = merged((index) => ({ ...repairedIn2(index), ...(index === 3 && { runs }) }));
+  t.same([failing.verdict, failing.baseline?.repaired], ["fail", undefined]);
+});
+
 for (const at of POSITIONS) {
   const withOne = (own: Partial<Results>, others: Partial<Results> = {}): RunSummary =>
     merged((index) => (index === at ? own : others));

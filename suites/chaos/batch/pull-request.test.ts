@@ -3,13 +3,19 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { compareWithBaseline } from "../../../chaos/experiments/batch/baseline.ts";
+import type { ReporterChoice } from "../../../chaos/experiments/batch/reporter-names.ts";
 import { prepareReports, writeReports } from "../../../chaos/experiments/batch/reporters.ts";
 import { readBaseline } from "../../../chaos/experiments/batch/summary-file.ts";
+import { planRun } from "../../../chaos/plan/plan.ts";
+import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { type ClusterOptions, planOf, workloadOfSuite } from "../../../chaos/run/suite/options.ts";
 import { conditionsOf } from "../../../chaos/run/verdict/conditions.ts";
 import { revisionOf } from "../../../harness/record/project.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
+import { pointOf } from "../../../reports/history/builds.ts";
+import { changesIn } from "../../../reports/history/changes.ts";
+import { trendsOf } from "../../../reports/history/trends.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
 import { entry } from "./entries.ts";
 
@@ -20,6 +26,19 @@ async function compared(before: RunEntry, after: RunEntry): Promise<RunSummary> 
   const baseline = await compareWithBaseline([after], base);
   const project = { commit: "bbbbbbb2", branch: "topic" };
   return summarizeResults({ command: "run", commit: "tool", project, runs: [after], baseline });
+}
+
+async function reportOf(
+  summary: RunSummary,
+  name: ReporterChoice["name"],
+  cwd: string,
+): Promise<string> {
+  const place = { cwd, env: {}, signal: new AbortController().signal };
+  await writeReports(
+    summary,
+    prepareReports({ out: ".", reporter: [{ name, path: name }] }, place),
+  );
+  return readFileSync(join(cwd, name), "utf8");
 }
 
 await t.test("a regression is a failed row, with the user's commits", async (t) => {
@@ -36,15 +55,7 @@ await t.test("a regression is a failed row, with the user's commits", async (t) 
     ["tap", /not ok 2 - a\/b, regression/],
     ["history", /"verdict":"fail"/],
   ] as const) {
-    const cwd = t.testdir();
-    await writeReports(
-      summary,
-      prepareReports(
-        { out: ".", reporter: [{ name, path: name }] },
-        { cwd, env: {}, signal: new AbortController().signal },
-      ),
-    );
-    t.ok(row.test(readFileSync(join(cwd, name), "utf8")), name);
+    t.ok(row.test(await reportOf(summary, name, t.testdir())), name);
   }
 });
 
@@ -69,6 +80,64 @@ await t.test("only like is compared with like", async (t) => {
     });
   }
   t.equal((await compared(runOf(200, { seed: 1 }), runOf(700, { seed: 2 }))).verdict, "fail");
+});
+
+await t.test("other steps make another series, and another seed does not", async (t) => {
+  const runOf = (ms: number, forMs: unknown, seed = 1): RunEntry => {
+    const steps = [{ fault: "kill-host", on: "active", atMs: 0, forMs }];
+    const plan = planRun(scenarioFrom("a/b", { steps }), { seed, bed: "sim" });
+    return entry(ms, { conditions: conditionsOf(plan) });
+  };
+  const range = { from: 100, to: 900 };
+  const short = runOf(200, range);
+  t.same(runOf(200, range, 2).verdict.conditions, short.verdict.conditions);
+  t.equal(short.verdict.conditions?.["steps"], "#b389f6", "stored series depend on this digest");
+  t.equal((await compared(short, runOf(700, range))).verdict, "fail");
+  t.match((await compared(short, runOf(700, 3_000))).baseline, {
+    regressions: { length: 0 },
+    changes: [{ notCompared: /conditions changed \(steps #/ }],
+  });
+
+  const { steps: _steps, ...conditions } = short.verdict.conditions ?? {};
+  const stored = entry(200, { conditions });
+  t.equal((await compared(stored, runOf(700, range))).verdict, "fail", "stored without steps");
+  const builds = [stored, short, runOf(700, 3_000)].map((run, day) => ({
+    date: `2026-01-0${day + 1}T00:00:00.000Z`,
+    project: { commit: `c${day}`, branch: "main" },
+    runs: [pointOf(run)],
+  }));
+  const trends = trendsOf(builds);
+  t.same(new Set(trends.map((trend) => trend.builds.length)), new Set([1, 2]));
+  t.match(changesIn(trends), { length: 1, 0: { text: /^New conditions: steps #/ } });
+});
+
+await t.test("a cell's steps follow the compose file, so they start no series", async (t) => {
+  const plan = { ...planOf({ bed: "sim" }), scenario: "restart/db", stepsDigest: "abcdef" };
+  t.equal(conditionsOf(plan)["steps"], "#abcdef");
+  t.equal(conditionsOf({ ...plan, bed: "containers" })["steps"], undefined);
+});
+
+await t.test("a pull request that repairs a failing base passes, and says so", async (t) => {
+  const red = entry(200, { verdict: "fail" });
+  t.match(
+    renderSummary(await compared(red, entry(700)), SCREEN),
+    /pass +a\/b +200 → 700 ms[\s\S]*Repaired since the baseline: a\/b\.[\s\S]*PASS/,
+  );
+  const stillRed = await compared(red, red);
+  t.same([stillRed.verdict, stillRed.baseline?.repaired], ["fail", undefined]);
+  t.equal((await compared(red, entry(700, { scenario: "c/d" }))).verdict, "unknown");
+});
+
+await t.test("the page counts a regression once, and its runs as passed", async (t) => {
+  const runsOf = (ms: number): readonly RunEntry[] => [1, 2, 3].map((seed) => entry(ms, { seed }));
+  const runs = runsOf(700);
+  const baseline = await compareWithBaseline(runs, { commit: "tool", runs: runsOf(200) });
+  const summary = summarizeResults({ command: "run", commit: "tool", runs, baseline });
+  t.match(renderSummary(summary, SCREEN), "3 passed, 1 slower");
+  const page = await reportOf(summary, "html", t.testdir());
+  t.ok(page.includes("3 of 3</dd><dd>1 slower"));
+  const [list = ""] = /<section aria-label="Runs">.*?<\/section>/s.exec(page) ?? [];
+  t.same(list.match(/(?<=class="badge )\w+/g), ["fail", "pass", "pass", "pass"]);
 });
 
 await t.test("conditions hold no folder and no secret", async (t) => {

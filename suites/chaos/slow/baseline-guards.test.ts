@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { encodeSummary, readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
 import { commandHere } from "../cli/here.ts";
 
 const scenario = (slowMs: number) => `name: slow
@@ -18,7 +19,15 @@ const BASELINE = "--baseline base/summary.json";
 await faultline("run quick.yaml --seed 1 --out base");
 
 await t.test("slow writes during a fault regress, also in a later report", async (t) => {
-  t.match(await faultline(`run slow.yaml ${BASELINE} --out now`), { status: 1 });
+  const unlike = await faultline(`run slow.yaml ${BASELINE} --out unlike`);
+  t.match(unlike, { status: 2, out: /conditions changed \(steps/ }, "other steps are no pair");
+  // The baseline of a build that was quick under the same steps.
+  const { conditions = {} } =
+    readIntactSummary(join(dir, "unlike/summary.json")).runs[0]?.verdict ?? {};
+  const quick = readIntactSummary(join(dir, "base/summary.json"));
+  const runs = quick.runs.map((run) => ({ ...run, verdict: { ...run.verdict, conditions } }));
+  writeFileSync(join(dir, "alike.json"), encodeSummary({ ...quick, runs }));
+  t.match(await faultline("run slow.yaml --baseline alike.json --out now"), { status: 1 });
   await faultline("report now --output now.html");
   t.ok(readFileSync(join(dir, "now.html"), "utf8").includes("latency during the fault rose"));
 });

@@ -1,0 +1,13 @@
+/**
+ * Identifies what a scenario does, before the seed picks its ranges. Runs with different digests
+ * belong to different series (reports/model/series.ts), so a change here ends every stored series.
+ */
+import { createHash } from "node:crypto";
+import { canonicalJson } from "../../harness/record/json.ts";
+import type { Scenario } from "./scenario.ts";
+
+/** Covers the steps, and the fields that set their pace, their end and the sites that measure. */
+export function stepsDigestOf({ steps, scaleFromFailoverMs, converge, clients }: Scenario): string {
+  const text = canonicalJson([steps, scaleFromFailoverMs ?? null, converge, clients.sites ?? null]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 6);
+}
