@@ -6,8 +6,17 @@ import { createHash } from "node:crypto";
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** Covers the steps, and the fields that set their pace, their end and the sites that measure. */
+/**
+ * Covers the steps, and the fields that set their pace, their end and the sites that measure. A
+ * fault that comes a little earlier or later is the same test, as it is with another seed.
+ */
 export function stepsDigestOf({ steps, scaleFromFailoverMs, converge, clients }: Scenario): string {
-  const text = canonicalJson([steps, scaleFromFailoverMs ?? null, converge, clients.sites ?? null]);
+  const actions = steps.map((step) => ({ ...step, atMs: undefined }));
+  const text = canonicalJson([
+    actions,
+    scaleFromFailoverMs ?? null,
+    converge,
+    clients.sites ?? null,
+  ]);
   return createHash("sha256").update(text).digest("hex").slice(0, 6);
 }

@@ -84,14 +84,14 @@ await t.test("only like is compared with like", async (t) => {
 
 await t.test("other steps make another series, and another seed does not", async (t) => {
   const runOf = (ms: number, forMs: unknown, seed = 1): RunEntry => {
-    const steps = [{ fault: "kill-host", on: "active", atMs: 0, forMs }];
+    const steps = [{ fault: "kill-host", on: "active", atMs: 100 * seed, forMs }];
     const plan = planRun(scenarioFrom("a/b", { steps }), { seed, bed: "sim" });
     return entry(ms, { conditions: conditionsOf(plan) });
   };
   const range = { from: 100, to: 900 };
   const short = runOf(200, range);
   t.same(runOf(200, range, 2).verdict.conditions, short.verdict.conditions);
-  t.equal(short.verdict.conditions?.["steps"], "#b389f6", "stored series depend on this digest");
+  t.equal(short.verdict.conditions?.["steps"], "#b63c1b", "stored series depend on this digest");
   t.equal((await compared(short, runOf(700, range))).verdict, "fail");
   t.match((await compared(short, runOf(700, 3_000))).baseline, {
     regressions: { length: 0 },
