@@ -70,8 +70,10 @@ export async function losePrimarySite(session: ScriptedSession): Promise<void> {
   });
   const isDone = (): boolean => promotion.proof().hasBitten;
   const withinMs = TAKEOVER_ALLOWANCE_MS + bootMsOf(session.plan.topology);
-  if (await rig.waitFor(isDone, rig.now() + withinMs * 1_000)) return;
-  throw new Incomplete(`the recovery site did not take over within ${withinMs} ms`);
+  if (!(await rig.waitFor(isDone, rig.now() + withinMs * 1_000)))
+    throw new Incomplete(`the recovery site did not take over within ${withinMs} ms`);
+  // The checker cannot tell which site served a read that began at the instant of the takeover.
+  await rig.until(rig.now() + 1);
 }
 
 /** @throws Incomplete */

@@ -29,3 +29,9 @@ await t.test("the DR curve has its peak divergence in every format", async (t) =
   writeFileSync(join(folder, "sweep.json"), earlier);
   t.match(await table(), /divergent\n.* peak\n.* -\n/, "a sweep without the figure opens");
 });
+
+await t.test("the writes are read back at the recovery site, also without distance", async (t) => {
+  const line = "limits --bed sim --samples 100 --level 2 --distance 0km --with-dr --json";
+  const { out } = await commandHere(t.testdir({}), ...line.split(" "));
+  t.match((JSON.parse(out) as Findings).dr, [{ incomplete: null, lostWrites: Number }]);
+});
