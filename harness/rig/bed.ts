@@ -37,6 +37,17 @@ export interface Simulator {
   steps(): number;
   /** `isOver` is asked before anything happens at `next`. Once it is true, time stops. */
   stopWhen(isOver: (next: Micros) => boolean): void;
+  /**
+   * Waits for the time that the unsent part of a transfer would add on this link, and then counts
+   * its bytes as carried. The link's bandwidth or TCP's steady rate sets that time.
+   */
+  charge(link: string, sender: string, transfer: Transfer, done: () => void): void;
+}
+
+/** One burst on a link, of which only `sentBytes` are really sent. */
+export interface Transfer {
+  readonly bytes: number;
+  readonly sentBytes: number;
 }
 
 /** What a live cluster, one that `faultline up` keeps running, needs of its bed. */

@@ -6,6 +6,7 @@
  * waits for no flush. At Level 3 it goes to the guest, whose replies wait for the standby.
  */
 import type { Clock, DialOptions, Ending, SystemSession } from "../../../harness/rig/connection.ts";
+import type { Testbed } from "./testbed.ts";
 
 export interface DatabaseOptions {
   readonly isLockstep: boolean;
@@ -21,6 +22,7 @@ interface Store {
   /** A flush of up to `valueBytes` keeps its own key. A larger one overwrites `logKey`. */
   readonly valueBytes: number;
   readonly logKey: string;
+  readonly charge: Testbed["chargeMirror"];
 }
 
 interface Commit {
@@ -31,6 +33,8 @@ interface Commit {
 
 /** The largest value that the guest stores. */
 const RECORD_BYTES = 32_768;
+/** As much as a host lets its guest have in flight. */
+const FLUSH_BYTES_MAX = 16 * 1_024 * 1_024;
 /** A large flush on a thin link takes long, and sending it again would not help. */
 const FLUSH_TIMEOUT_MS = 15_000;
 
@@ -133,10 +137,31 @@ class Database {
   #flushLog(): void {
     const [first] = this.#waiting;
     if (first === undefined) return;
+    const { charge, valueBytes, logKey } = this.#store;
     this.#isFlushing = true;
-    const commits = this.#waiting.splice(0);
+    const commits = this.#takeCommits();
     const text = commits.map(({ value }) => value).join("");
-    const key = text.length <= this.#store.valueBytes ? first.key : this.#store.logKey;
+    const key = text.length <= valueBytes ? first.key : logKey;
+    if (charge === undefined || text.length <= RECORD_BYTES) {
+      this.#write(key, text, commits);
+      return;
+    }
+    // The guest would flush each record by itself, so the others are only charged to the link.
+    charge({ bytes: text.length, sentBytes: RECORD_BYTES }, () =>
+      this.#write(key, text.slice(0, RECORD_BYTES), commits),
+    );
+  }
+
+  #takeCommits(): readonly Commit[] {
+    let bytes = 0;
+    const last = this.#waiting.findIndex(({ value }) => {
+      bytes += value.length;
+      return bytes >= FLUSH_BYTES_MAX;
+    });
+    return this.#waiting.splice(0, last < 0 ? Infinity : last + 1);
+  }
+
+  #write(key: string, text: string, commits: readonly Commit[]): void {
     const records = Math.max(1, Math.ceil(text.length / RECORD_BYTES));
     const endings: Ending[] = [];
     const written = (ending: Ending): void => {

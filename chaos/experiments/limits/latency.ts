@@ -184,7 +184,7 @@ async function sample(
     if (!(error instanceof Backlogged)) throw error;
     timed.close();
     await stopCounting();
-    const saturated = timed.failed > 0 ? await withFewClients(experiment, source, error) : error;
+    const saturated = await remeasured(experiment, source, error, timed.failed > 0);
     point.reachedPerSecond = saturated.reached;
     // Where the simulator decides, this machine's capacity is no answer and the checks go on.
     if (!bed.isRealTime || experiment.basis?.source !== "simulated") throw saturated;
@@ -240,18 +240,24 @@ async function requireCapacity(
   if (perSecond < rate) throw new Backlogged(rate, perSecond);
 }
 
-/** A server that runs out of connections under its backlog serves more to a small pool. */
-async function withFewClients(
+/**
+ * A backlog can hide the capacity, which a fixed number of clients then shows. A server that runs
+ * out of connections serves more to a small pool. The database's flushes grow with its backlog, so
+ * much of its work is in a flush that has not ended.
+ */
+async function remeasured(
   experiment: Experiment,
   source: Pick<RequestSource, "seat" | "next">,
-  collapsed: Backlogged,
+  backlogged: Backlogged,
+  hasFailures: boolean,
 ): Promise<Backlogged> {
-  const { rate = 0 } = experiment;
-  const { fewestClients } = CAPACITY;
-  const { perSecond } = await closedLoopRate(experiment, source, fewestClients, fewestClients);
-  return perSecond > collapsed.reached && perSecond < rate
+  const { rate = 0, isDatabase, bed } = experiment;
+  if (!hasFailures && (isDatabase !== true || bed.isRealTime)) return backlogged;
+  const clients = hasFailures ? CAPACITY.fewestClients : Math.ceil(rate);
+  const { perSecond } = await closedLoopRate(experiment, source, clients, clients);
+  return perSecond > backlogged.reached && perSecond < rate
     ? new Backlogged(rate, perSecond)
-    : collapsed;
+    : backlogged;
 }
 
 interface Phase {

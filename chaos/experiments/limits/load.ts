@@ -153,7 +153,13 @@ export class Load {
     const dial: Seat["dial"] = (events) => this.#bed.connect(site, { ...events, isReadBack });
     if (this.#database === undefined || isDirect === true) return { recorder, dial };
     const clock = this.#bed.rig.clientClock;
-    const store = { clock, dial, valueBytes: this.#padding.length, logKey: "o0" };
+    const store = {
+      clock,
+      dial,
+      valueBytes: this.#padding.length,
+      logKey: "o0",
+      charge: this.#bed.chargeMirror,
+    };
     return { recorder, dial: databaseOn(store, this.#database) };
   }
 

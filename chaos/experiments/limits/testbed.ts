@@ -7,6 +7,7 @@
  */
 
 import { isSimulated } from "../../../harness/record/beds.ts";
+import type { Transfer } from "../../../harness/rig/bed.ts";
 import type { DialOptions, SystemSession } from "../../../harness/rig/connection.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
@@ -22,6 +23,8 @@ export interface Testbed {
   connect(site: SiteName, options?: DialOptions): SystemSession;
   /** Round trips of the mirror link, in milliseconds. */
   roundTrips(count: number): Promise<readonly number[]>;
+  /** `Simulator.charge` for what the active host mirrors. Undefined on real beds. */
+  readonly chargeMirror: ((transfer: Transfer, done: () => void) => void) | undefined;
 }
 
 /** The link that spans the distance. */
@@ -75,7 +78,13 @@ export async function simulatedTestbed(
 }
 
 function testbedOf(rig: Rig): Testbed {
+  const { simulator, topology } = rig;
+  const mirror = topology.links.find(({ channel }) => channel === "alink0");
   return {
+    chargeMirror:
+      simulator &&
+      mirror &&
+      ((transfer, done) => simulator.charge(mirror.id, rig.resolve("site-a"), transfer, done)),
     rig,
     isRealTime: !isSimulated(rig.bed),
     roundTrips: (count) => rig.roundTrips(spanOf(rig), count),

@@ -7,7 +7,7 @@
  * until `mend`). A `greeting` is the transport handshake.
  */
 import type { Micros } from "../../record/types.ts";
-import type { Carried } from "../../rig/bed.ts";
+import type { Carried, Transfer } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import type { LossyConnection } from "../tcp/connection.ts";
 import type { SimClock } from "./clock.ts";
@@ -169,6 +169,11 @@ export class SimLink<Forward, Backward> {
 
   carried(): Carried {
     return this.#slow.carried();
+  }
+
+  charge(sender: string, transfer: Transfer, done: () => void): void {
+    const way = this.#sideOf(sender) === "dialler" ? "forward" : "backward";
+    this.#slow.charge(this.#clock, way, transfer, done);
   }
 
   /** Draws the time that a ping would take now. */

@@ -45,6 +45,7 @@ export class SimBed implements Bed {
     stopWhen: (isOver) => {
       this.#isOver = isOver;
     },
+    charge: (link, sender, transfer, done) => this.#link(link).charge(sender, transfer, done),
   };
   /** Set when an invariant is violated. Time stops from then on. */
   isStopped = false;

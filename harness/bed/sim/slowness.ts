@@ -4,10 +4,11 @@
  */
 import { wireBytesOf } from "../../record/tcp.ts";
 import type { Micros } from "../../record/types.ts";
-import type { Carried } from "../../rig/bed.ts";
+import type { Carried, Transfer } from "../../rig/bed.ts";
 import type { Direction, LinkDelay } from "../../rig/rig.ts";
 import { LossyConnection } from "../tcp/connection.ts";
 import { PacketJitter } from "../tcp/jitter.ts";
+import { steadyRate } from "../tcp/steady-rate.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 import type { Item } from "./lane.ts";
@@ -35,6 +36,15 @@ function packetJitterOf(
     // Rounding up keeps a reply behind the acknowledgement of its request.
     return Math.ceil(1_000 * jitter.offsetOf(way, sentAt / 1_000, bytes));
   };
+}
+
+/** What a burst takes beyond one round trip. TCP's first window leaves at once. */
+function burstTimeOf(bytes: number, distanceUs: Micros, delay: LinkDelay | undefined): Micros {
+  const { latencyMs = 0, rateKBps = 0, lossPercent = 0 } = delay ?? {};
+  const rttMs = 2 * (distanceUs / 1_000 + latencyMs);
+  const linkMs = rateKBps === 0 ? 0 : bytes / rateKBps;
+  const windowsMs = (1_000 * bytes) / steadyRate(rttMs, lossPercent).usual - rttMs;
+  return Math.ceil(1_000 * Math.max(linkMs, windowsMs));
 }
 
 /** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
@@ -85,6 +95,14 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
     carried(): Carried {
       carried ??= { forward: 0, backward: 0 };
       return { ...carried };
+    },
+    /** See `Simulator.charge`. */
+    charge(clock: SimClock, way: Way, { bytes, sentBytes }: Transfer, done: () => void): void {
+      const timeOf = (size: number): Micros => burstTimeOf(size, distanceUs, injected.get(way));
+      clock.after(timeOf(bytes) - timeOf(sentBytes), () => {
+        if (carried !== null) carried[way] += wireBytesOf(bytes - sentBytes);
+        done();
+      });
     },
     /** Counts an item, and gives the time to serialize it. Only frames have a size. */
     sending(way: Way, item: Item<unknown>): Micros {

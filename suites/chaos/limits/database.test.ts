@@ -61,6 +61,29 @@ await t.test("many clients take turns in two flushes", async (t) => {
   t.ok(isNear(curve?.throughput?.value, (300 * 100) / 22 / 1_000), `${curve?.throughput?.value}`);
 });
 
+await t.test("large commits share a flush too, and take their time on the link", async (t) => {
+  const flags = "--rtt 20ms --flush 8ms --bandwidth 1Gbit --value-bytes 32KiB --samples 20";
+  const { curve } = await ask(t.testdir({}), `${flags} --objective throughput@200>1MB/s`);
+  // One client's flush alternates with that of all others.
+  const bytes = 200 * 32_768;
+  const cycleMs = 2 * 28 + bytes / 119_500;
+  t.ok(isNear(curve?.throughput?.value, bytes / cycleMs / 1_000), `${curve?.throughput?.value}`);
+});
+
+await t.test("a load beyond the link has no latency", async (t) => {
+  const flags = "--rtt 20ms --bandwidth 10Mbit --rate 300 --value-bytes 8KiB --points 2";
+  const { curve, reasons } = await ask(t.testdir({}), `${flags} --objective writep50<100ms`);
+  t.has(curve, { decision: { answer: "no" }, cost: { isSaturated: true } });
+  t.notMatch(reasons.join(), /adds/);
+});
+
+await t.test("packet loss saturates the log at TCP's steady rate", async (t) => {
+  const flags = "--rtt 50ms --loss 0.1% --failure-timeout 3s --value-bytes 8KiB --rate 400";
+  const { point } = await ask(t.testdir({}), `${flags} --points 2 --objective writep50<1s`);
+  const steady = (1.22 * 1_448) / (0.05 * Math.sqrt(0.001));
+  t.ok(isNear(point?.reachedPerSecond, steady / 8_192), `${point?.reachedPerSecond}`);
+});
+
 const LOCKED = `let last = Promise.resolve();
 export default {
   name: "locked",
