@@ -111,7 +111,7 @@ export async function measureResync(
     BLOCK_SIZE *
     (rig.giveUsedDisk?.(standby, Math.ceil(bytes / BLOCK_SIZE)) ??
       (await rig.replaceDisk(standby, null)));
-  return impaired(withSettledLoss(experiment, copiedBytes), async () => {
+  return impaired(withSteadyDelay(withSettledLoss(experiment, copiedBytes)), async () => {
     const openedAt = await untilEvent(rig, await rig.start(standby), "session", "open");
     await rig.until(openedAt + 1_000 * timingOf(spec).rejoin - HEAD_START_US);
     const requests = new TimedRequests(rig, { ...source, rate, seed: spec.seed });
@@ -139,6 +139,17 @@ function withSettledLoss(experiment: Experiment, bytes: number): Experiment {
   const losses = ((impairment?.lossPercent ?? 0) / 100) * (bytes / SEGMENT_BYTES);
   if (impairment === null || losses >= LOSSES_TO_SETTLE) return experiment;
   return { ...experiment, impairment: { ...impairment, lossPercent: 0 } };
+}
+
+/**
+ * A copy's packets follow each other so closely that all wait as long as the slowest. Jitter then
+ * acts as a longer link. The hosts' window would take it for a queue, the more the shorter the link.
+ */
+function withSteadyDelay(experiment: Experiment): Experiment {
+  const { impairment } = experiment;
+  if (impairment === null) return experiment;
+  const latencyMs = impairment.latencyMs + impairment.jitterMs;
+  return { ...experiment, impairment: { ...impairment, latencyMs, jitterMs: 0 } };
 }
 
 type Timing = Pick<NonNullable<Measurement["resync"]>, "ms" | "lateRates">;

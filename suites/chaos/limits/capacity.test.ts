@@ -149,3 +149,9 @@ await t.test("the time limit ends a test that would take hours", async (t) => {
   t.same([status, answer], [2, "2 ms round trip: undecided"]);
   t.match(warnings[0], /reached its time limit/);
 });
+
+await t.test("jitter slows a copy no more than a longer link does", async (t) => {
+  const flags = "--rtt 1ms --jitter 5ms --bandwidth 1Gbit --data-size 2TB --samples 20 --points 2";
+  const { curve } = await ask(t.testdir({}), `${flags} --objective resync<6h`);
+  t.equal(curve?.decision?.answer, "yes", `${curve?.resync?.bytesPerSecond} bytes a second`);
+});
