@@ -102,7 +102,10 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
     ),
     row(
       `without distance, ${first.baseSource === "measured" && sweep.guest?.isEmulated ? "emulated" : SOURCES[first.baseSource]}`,
-      ({ baseMs }) => withError(baseMs),
+      ({ baseMs, baseSource, isSaturatedWithoutDistance }) =>
+        isSaturatedWithoutDistance && ["simulated", "measured"].includes(baseSource)
+          ? "saturated"
+          : withError(baseMs),
     ),
     row(
       `+ round trips, ${bedSourceOf(sweep)}`,
@@ -112,7 +115,7 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
       isSaturated ? "keep growing" : withError(tailMs),
     ),
     row("= estimate", ({ totalMs, isSaturated }) =>
-      isSaturated ? "no limit" : withError(totalMs),
+      isSaturated ? "unbounded" : withError(totalMs),
     ),
     ...(isSimulated(sweep.bed) || costs.every((cost) => observed(cost) === "")
       ? []

@@ -48,6 +48,8 @@ export interface Cost {
   readonly observedMs: number | null;
   /** The queue grew without end, so the tail and the total hold only for the length of the test. */
   readonly isSaturated?: boolean;
+  /** The same for a base that was sampled. */
+  readonly isSaturatedWithoutDistance?: boolean;
 }
 
 /** What `--rate` asks of a connection pool, and what a row lock allows. */

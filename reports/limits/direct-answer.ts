@@ -89,11 +89,10 @@ function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): 
 }
 
 export function amountOf(value: number, { metric }: Pick<Objective, "metric">): string {
-  if ("percentile" in metric) return describeLatency(value);
+  if ("percentile" in metric || metric.kind === "downtime") return describeLatency(value);
   if ("isInMegabytes" in metric) return `${Number(value.toPrecision(3))} MB/s`;
   if (metric.kind === "resync") return describeTime(value);
-  const digits = Number(value.toFixed(value < 99.95 ? 1 : 0));
-  return metric.kind === "throughput" ? `${digits}/s` : `${digits} ms`;
+  return `${Number(value.toFixed(value < 99.95 ? 1 : 0))}/s`;
 }
 
 /** Says how much farther a yes holds, or whether a shorter distance would turn a no. */

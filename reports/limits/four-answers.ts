@@ -119,7 +119,7 @@ function latencyOf(asked: readonly Asked[], { sweep, objectives }: Findings): Te
   if (metric === undefined) return { value: "no objective", detail: "" };
   const name = nameOf(metric);
   const value = eachLevel(asked, ({ curve: { cost }, point }) => {
-    if (cost?.isSaturated === true) return "no limit";
+    if (cost?.isSaturated === true) return "unbounded";
     const estimate = cost && nameOf(cost.metric) === name ? cost.totalMs : point.estimates[name];
     return estimate ? describeTime(estimate.value) : "unknown";
   });

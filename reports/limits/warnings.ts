@@ -4,7 +4,7 @@
  */
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
-import { describeDistance } from "./answer.ts";
+import { describeAsGiven, describeDistance } from "./answer.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { describeInterruptions } from "./link-history.ts";
 import { askedRtt, FAILED_REQUEST_MS, subjectOf } from "./sweep.ts";
@@ -56,9 +56,10 @@ function ofTime({ sweep }: Findings): readonly string[] {
   return isOutOfTime ? ["The test reached its time limit, so this is what was known by then."] : [];
 }
 
-function ofPoint(point: Point, { level, cost }: Curve, { sweep }: Findings): readonly string[] {
+function ofPoint(point: Point, curve: Curve, { sweep }: Findings): readonly string[] {
+  const { level, cost, linkUse } = curve;
   const { setRttMs, overload, incomplete, falseFailovers, requestMs, reachedPerSecond } = point;
-  const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
+  const where = `${subjectOf(level, sweep)} at ${describeAsGiven(setRttMs, sweep)}`;
   const warnings = (point.outages ?? []).map((outage) => `${where}: ${outage}`);
   // The answer itself gives the rate that a saturated application reaches.
   const isInAnswer = reachedPerSecond !== undefined && setRttMs === askedRtt(sweep);
@@ -77,8 +78,11 @@ function ofPoint(point: Point, { level, cost }: Curve, { sweep }: Findings): rea
       `${where}: a write does not wait for the other site, so a site loss can lose it.`,
     );
   if (falseFailovers > 0) {
+    const timeout =
+      protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout";
+    const advice = (linkUse?.share ?? 0) >= 1 ? "Its link is full" : `Try a longer ${timeout}`;
     warnings.push(
-      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout"}.`,
+      `${where} lost protection without a failure, so its latencies may include unmirrored requests. ${advice}.`,
     );
   }
   if (requestMs !== undefined && requestMs.failed > 0) {

@@ -8,6 +8,7 @@ import {
 } from "../../../../reports/limits/objective.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
+import { isLinkFull } from "./capacity.ts";
 import { unmetRequirement } from "./decision.ts";
 import { figureOf, throughputWithoutDistance } from "./estimate.ts";
 import { exact, intervalOf, mapped, round } from "./figure.ts";
@@ -30,6 +31,7 @@ export function costOf(
   const counts = countsOf(metric.kind, point, basis);
   const distance = mapped(trips, (count) => count * point.setRttMs);
   const parts = partsOf(metric, point, basis, bound ?? Infinity);
+  const { reachedPerSecond, isSaturatedWithoutDistance } = deciding(point);
   return {
     metric,
     rttMs: point.setRttMs,
@@ -44,7 +46,8 @@ export function costOf(
     addedMs: round(distance.value + Math.max(0, parts?.tail.value ?? 0)),
     budgetMs: bound === null ? null : budgetOf(metric, bound, point, basis),
     observedMs: sampledLatency(metric, point)?.value ?? null,
-    ...(deciding(point).reachedPerSecond !== undefined && { isSaturated: true }),
+    ...((reachedPerSecond !== undefined || isLinkFull(point)) && { isSaturated: true }),
+    ...(isSaturatedWithoutDistance === true && { isSaturatedWithoutDistance }),
   };
 }
 
@@ -84,7 +87,7 @@ function budgetOf(
 /** By Little's law. Null without `--rate`, or if the requests have no steady latency. */
 export function concurrencyOf(point: Measurement, basis: Basis): Concurrency | null {
   const { openLoop, requests } = deciding(point);
-  if (openLoop === undefined) return null;
+  if (openLoop === undefined || isLinkFull(point)) return null;
   const kind = requests === undefined ? "write" : "request";
   const parts = partsOf(meanOf(kind), point, basis);
   if (parts === null || parts.total.isQueueing === true || (requests?.failed ?? 0) > 0) return null;

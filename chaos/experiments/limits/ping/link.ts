@@ -47,7 +47,10 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
   const { ping: file } = flags;
   if (file === undefined) return { flags, cautions: [] };
   if ((rangeOf(flags) ?? flags.points) !== undefined)
-    throw badFlag("--ping sets the round trip: leave out the distance", EXAMPLE);
+    throw badFlag(
+      `--ping sets the round trip: leave out ${rangeOf(flags) === undefined ? "--points" : "the distance"}`,
+      EXAMPLE,
+    );
   const run = parsePing(read(file, cwd), (why) => {
     throw badFlag(`--ping ${file} ${why}`, ADVICE);
   });
