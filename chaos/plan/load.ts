@@ -186,7 +186,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
   if (missing.length === 0) return null;
   const owner = own ? system.name : `the guest ${guestOf(topology).name}`;
   const hint = missing.includes("sql")
-    ? "Add --guest sqlite, --guest postgres or --system postgres."
+    ? "Use --guest sqlite, --guest postgres or --system postgres."
     : "docs/guides/extending.md lists what each client offers.";
   return [`needs ${missing.join(" and ")}, which ${owner} does not offer`, hint];
 }

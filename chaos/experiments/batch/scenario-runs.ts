@@ -278,8 +278,13 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
 }
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
-  const { beds: guestBeds } = guestOf({ guest });
-  const asked = bed ?? beds.find((bed) => guestBeds.includes(bed)) ?? beds[0];
+  const { name: guestName, beds: guestBeds } = guestOf({ guest });
+  const sharedBed = beds.find((bed) => guestBeds.includes(bed));
+  if (guest !== undefined && sharedBed === undefined) {
+    const why = `${name} needs bed ${beds.join(" or ")}, where the guest ${guestName} does not run`;
+    throw new NotRunnable(name, why, "Use --guest sqlite, or leave --guest out.");
+  }
+  const asked = bed ?? sharedBed ?? beds[0];
   const chosen = asked && bedFor({ system }, asked);
   if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen));
   // A scenario that is written for child processes runs in containers and at real sites too.
