@@ -36,6 +36,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     slowDown: () => workload.slowDown?.(),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
     stop: async () => workload.stop?.(),
+    drain: (deadline) => wait(async () => workload.drain?.(deadline)),
     live: workload.live && guardedHistory(workload.live),
     finish: (deadline, onProgress) => wait(() => workload.finish(deadline, onProgress)),
   });

@@ -152,6 +152,9 @@ export class RunSession {
   async finish(ofSuite?: Extensions["checkers"]): Promise<void> {
     const { hasFaultPhase, hasConverged } = await this.endFaultPhase();
     const { rig, plan, injections, onProgress } = this;
+    // The audit holds the clients, and their timeouts would count against the system. Without
+    // convergence they may get no reply before the faults are healed.
+    if (hasConverged) await this.#workload?.drain?.(rig.now() + finalReadsUs(plan.topology));
     // A resync that is still running fails `convergence`; its backlog is not divergence.
     const mustBeEqual =
       hasConverged && plan.converge !== "service" && plan.converge !== "safety-only";
@@ -164,7 +167,6 @@ export class RunSession {
     // The simulator has no stalls, so there a later failover is a bug.
     const wasRedundant = !isSimulated(plan.bed) && rig.isRedundant();
     const audit = { isSplitExpected: isSplitExpected(plan), mirror, wasRedundant };
-    // The clients wait meanwhile; nothing is measured any more.
     await recordAudit(rig, {
       ...audit,
       name: "divergence",

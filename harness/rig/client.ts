@@ -110,6 +110,11 @@ export interface Workload {
   readonly live?: LiveHistory | undefined;
   /** Stops the load and closes its history without reading back. Absent in `sim`. */
   stop?(): Promise<void>;
+  /**
+   * Stops the load and waits for the operations in flight. Present where an audit holds the clients
+   * for real time, in which they could time out.
+   */
+  drain?(deadline: Micros): Promise<void>;
   /** Stops the load, then reads every key with role `readback` to complete the history. */
   finish(deadline: Micros, onProgress?: (line: string) => void): Promise<void>;
 }

@@ -3,13 +3,15 @@
  * spawning blocks the harness for tens of milliseconds, which would look like downtime.
  * harness/systems/vm/real/workload-process.ts starts it.
  *
- * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault` or
- * `finish <deadline>` (run clock, microseconds). EOF means that the harness is gone.
+ * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
+ * `drain <deadline>` or `finish <deadline>` (run clock, microseconds). EOF means that the harness is
+ * gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"probeStatus":status}` before `ready`, and when it changes
+ * - `{"drained":true}` after `drain`, once no operation is in flight or the deadline has passed
  * - `{"finishing":true}` every second from `finish` on
  * - `{"progress":line}` during a long read-back
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
@@ -207,12 +209,17 @@ async function main(): Promise<void> {
       const [word = "", argument = ""] = line.trim().split(/\s+/);
       const deadline = Number(argument);
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");
-      const isFinish = word === "finish" && argument !== "" && Number.isSafeInteger(deadline);
-      if (!isPhase && !isFinish) refuse(`no such command: ${JSON.stringify(line)}`);
+      const hasDeadline = argument !== "" && Number.isSafeInteger(deadline);
+      const isStop = (word === "drain" || word === "finish") && hasDeadline;
+      if (!isPhase && !isStop) refuse(`no such command: ${JSON.stringify(line)}`);
       if (workload === null) refuse(`${JSON.stringify(line)} came before the guest answered`);
       if (isFinishing) refuse(`${JSON.stringify(line)} came after \`finish\``);
       if (isPhase) {
         void workload.phase(argument);
+        return;
+      }
+      if (word === "drain") {
+        workload.stopLoops(deadline).then(() => tell({ drained: true }), crash);
         return;
       }
       isFinishing = true;

@@ -201,6 +201,13 @@ export class RunningLoad implements Workload {
     return count;
   }
 
+  /** Stops the load and waits for the operations in flight. */
+  async stopLoops(deadline: Micros): Promise<void> {
+    const { clock, recorder } = this.#options;
+    for (const loop of this.#loops) loop.stop();
+    await clock.until(() => recorder.inFlight() === 0, deadline);
+  }
+
   /**
    * Stops the load and reads back. Each reply extends the deadline, since a longer run has more
    * keys to read.
@@ -210,8 +217,7 @@ export class RunningLoad implements Workload {
     const isClosed = (): boolean => this.#isClosed;
     const deadline = due + 2_000 * Math.max(0, (spec.timeoutMs ?? 0) - TIMEOUT_MS);
     const patienceUs = deadline - clock.now();
-    for (const loop of this.#loops) loop.stop();
-    await clock.until(() => recorder.inFlight() === 0, deadline);
+    await this.stopLoops(deadline);
     if (isClosed()) return;
     for (const loop of this.#loops) loop.close();
     recorder.phase("final-reads");

@@ -139,6 +139,26 @@ await t.test("a run from ready to done leaves a complete history and exit status
   );
 });
 
+await t.test("after `drain`, an audit that holds the clients holds no operation", async (t) => {
+  const guest = await guestOf(t);
+  const child = start(t, guest.port);
+  await child.line(isReady);
+  guest.silence();
+  await child.line((line) => isInFlight(line) && !line.includes(":0}"));
+  child.say(`drain ${child.runNow() + 10_000_000}`);
+  guest.wake();
+  await child.line((line) => line === '{"drained":true}');
+  const drainedAt = child.runNow();
+  child.say(`finish ${child.runNow() + 10_000_000}`);
+  t.equal(await child.exited, 0);
+  const load = operationsOf(historyIn(child.historyFile)).filter(({ role }) => role !== "readback");
+  t.ok(load.length > 0);
+  t.same(
+    load.filter(({ end }) => end.kind !== "ok" || end.at > drainedAt),
+    [],
+  );
+});
+
 await t.test("the process begins when the guest answers, not before", async (t) => {
   const guest = await guestOf(t);
   guest.refuseKeys("");

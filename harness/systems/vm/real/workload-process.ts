@@ -47,6 +47,7 @@ const LineSchema = v.union([
   v.object({ inFlightWrites: count }),
   v.object({ probeReplies: count }),
   v.object({ probeStatus: v.nullable(probeStatus) }),
+  v.object({ drained: v.literal(true) }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
   v.object({ progress: v.string() }),
@@ -106,6 +107,11 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       child.kill();
       await within(child.ended, FINISH_GRACE_MS, () => failed(child, "it did not stop"));
     },
+    async drain(deadline) {
+      child.stdin.write(`drain ${deadline}\n`);
+      const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
+      await within(received.drained, spanMs, () => failed(child, "it did not stop its load"));
+    },
     async finish(deadline, onProgress) {
       if (onProgress !== undefined) received.onProgress = onProgress;
       child.stdin.write(`finish ${deadline}\n`);
@@ -124,6 +130,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
 
 function listen(child: Child, { onChange, onError }: WorkloadOptions) {
   const ready = settleable();
+  const drained = settleable();
   const done = settleable();
   // `heartbeats`: how often it has reported that it is still reading back.
   const counts = { inFlightWrites: 0, probeReplies: 0, heartbeats: 0 };
@@ -132,11 +139,11 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
     probeStatus: null as ProbeStatus | null,
     onProgress: (_line: string): void => undefined,
     ready: ready.promise,
+    drained: drained.promise,
     done: done.promise,
   };
   const fail = (why: string): void => {
-    ready.reject(failed(child, why));
-    done.reject(failed(child, why));
+    for (const waiting of [ready, drained, done]) waiting.reject(failed(child, why));
   };
   const onLine = (text: string): void => {
     const line = parseWith(LineSchema, text);
@@ -148,13 +155,14 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
     if ("inFlightWrites" in line.value) received.inFlightWrites = line.value.inFlightWrites;
     if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;
     if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
+    if ("drained" in line.value) drained.resolve();
     if ("finishing" in line.value) received.heartbeats += 1;
     if ("progress" in line.value) received.onProgress(line.value.progress);
     if ("failed" in line.value) {
       const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";
       const error = new HarnessError(code, line.value.failed, line.value);
       child.expectEnd();
-      for (const waiting of [ready, done]) waiting.reject(error);
+      for (const waiting of [ready, drained, done]) waiting.reject(error);
       onError(error);
     }
     if ("done" in line.value) {
