@@ -84,6 +84,16 @@ export interface Settings {
   >;
 }
 
+function levelsIn(list: string): number[] {
+  const levels = list.split(",");
+  if (levels.includes("1"))
+    throw new UsageError(
+      "Level 1 has no second site: its hosts share one storage",
+      "Use --level 2 or 3. To measure Level 1, run: faultline compare level1 level2",
+    );
+  return levels.map((level) => read("level", level));
+}
+
 /**
  * @param workload the one that `flags.workload` names, loaded
  * @throws UsageError with a correct example as its hint
@@ -93,9 +103,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
   // A native guest is an ordinary program, such as PostgreSQL. It cannot run in lockstep.
   const isNative = guestOf(flags).program !== undefined;
-  const levels = (flags.level ?? (isNative ? "2" : "2,3"))
-    .split(",")
-    .map((level) => read("level", level));
+  const levels = levelsIn(flags.level ?? (isNative ? "2" : "2,3"));
   const system = systemFrom(flags);
   if (system.guest !== undefined) requireGuestFits(system, levels, flags);
   const method = methodOf(flags, workload, cwd);

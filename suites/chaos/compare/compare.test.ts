@@ -106,6 +106,7 @@ await t.test("what a system cannot do is refused by name before anything starts"
     "run any --system ./empty.mjs": /no default export/,
     "run any --system ./typo.mjs": /ports is missing; port is an unknown field/,
     "limits --system postgres --level 3": /postgres does not support --level/,
+    "limits --level 1": /Level 1 has no second site/,
     "limits --system postgres --bed sim": /postgres does not run in bed sim/,
     "compare level2 etcd --fault rot-disk": /etcd does not support rot-disk/,
     "compare level2 --fault restart-host": /--for\b/,
