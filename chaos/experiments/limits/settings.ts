@@ -88,8 +88,8 @@ function levelsIn(list: string): number[] {
   const levels = list.split(",");
   if (levels.includes("1"))
     throw new UsageError(
-      "Level 1 has no second site: its hosts share one storage",
-      "Use --level 2 or 3. To measure Level 1, run: faultline compare level1 level2",
+      "Level 1 has no second site: its hosts share one storage. `compare` measures it.",
+      "Example: faultline limits --level 2,3",
     );
   return levels.map((level) => read("level", level));
 }
