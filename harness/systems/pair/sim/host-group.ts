@@ -70,6 +70,7 @@ export function groupLinks(all: readonly AnyLink[]): AnyLink {
       forward: all.reduce((sum, link) => sum + link.carried().forward, 0),
       backward: all.reduce((sum, link) => sum + link.carried().backward, 0),
     }),
+    charge: (sender, transfer, done) => first.charge(sender, transfer, done),
     cut: (kind, direction) => each((link) => link.cut(kind, direction)),
     mend: () => each((link) => link.mend()),
     delay: (by, direction) => each((link) => link.delay(by, direction)),
