@@ -85,7 +85,7 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     "true",
   ),
   mutant("a late job excuses nothing", DISTURBANCES, "lateJobIn,", ""),
-  mutant("every run counts as having a late job", DISTURBANCES, "jobs.length === 0", "false"),
+  mutant("a late job spans the whole run", DISTURBANCES, "to: endOfJob(job, evidence)", "to: 1e15"),
   mutant("stranded clients excuse nothing", DISTURBANCES, "strandedIn,", ""),
   mutant("all clients count as stranded", DISTURBANCES, "own)?.at ?? never", "own)?.at ?? 0"),
   mutant("a rate limit excuses nothing", DISTURBANCES, "rateLimitIn,", ""),
