@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import type { AdapterNode } from "../adapter/adapter.ts";
-import { galeraStatus, type MysqlPool } from "../external/protocols/mysql.ts";
+import { galeraStatus, type MysqlPool, SYNCED } from "../external/protocols/mysql.ts";
 
 /** `stopped` waits for a command. `running` is outside any primary component. */
 export type NodeState =
@@ -30,6 +30,8 @@ export class Operator {
   readonly #nodes: readonly AdapterNode[];
   readonly #dial: (node: AdapterNode) => MysqlPool;
   readonly #stopped = new Map<string, { readonly socket: Socket; readonly position: number }>();
+  /** Every node has been told to join once. No fault comes before that. */
+  #isFormed = false;
   readonly #server = createServer((socket) => this.#accept(socket));
 
   constructor(nodes: readonly AdapterNode[], dial: (node: AdapterNode) => MysqlPool) {
@@ -46,7 +48,8 @@ export class Operator {
     if (this.#stopped.size === 0) return;
     const states = await Promise.all(this.#nodes.map((node) => this.#stateOf(node)));
     if (states.some(({ kind }) => kind === "primary")) {
-      for (const name of this.#stopped.keys()) this.#send(name, "join");
+      if (this.#isFormed) for (const name of this.#stopped.keys()) this.#send(name, "join");
+      else await this.#joinNext();
       return;
     }
     const index = nodeToBootstrap(states);
@@ -60,6 +63,19 @@ export class Operator {
   close(): void {
     this.#server.close();
     for (const { socket } of this.#stopped.values()) socket.destroy();
+  }
+
+  /** One node at a time: a donor whose group changes during a transfer can stay a donor for ever. */
+  async #joinNext(): Promise<void> {
+    const [next] = this.#stopped.keys();
+    const started = this.#nodes.filter(({ name }) => !this.#stopped.has(name));
+    const statuses = await Promise.all(
+      started.map((node) => this.#ask(node, galeraStatus).catch(() => null)),
+    );
+    if (next === undefined || statuses.some((status) => status?.get("local_state") !== SYNCED))
+      return;
+    this.#send(next, "join");
+    this.#isFormed = this.#stopped.size === 0;
   }
 
   #accept(socket: Socket): void {

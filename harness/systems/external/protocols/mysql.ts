@@ -223,7 +223,7 @@ export async function galeraStatus(pool: MysqlPool): Promise<ReadonlyMap<string,
   return status.has("last_committed") ? status : new Map();
 }
 
-const SYNCED = "4";
+export const SYNCED = "4";
 
 async function roleOf(pool: MysqlPool): Promise<Role> {
   const galera = await galeraStatus(pool);
