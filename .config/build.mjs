@@ -69,7 +69,7 @@ function copyIfChanged(path) {
  */
 const PROGRAMS = {
   host: "node/main.js",
-  "machine-worker": "node/io/machine-worker.js",
+  "machine-worker": "node/io/shared/machine/machine-worker.js",
   workload: "harness/workload/main.js",
   holder: "harness/bed/containers/holder/main.js",
   proxy: "harness/bed/proxy/embedded/main.js",

@@ -10,17 +10,17 @@
 
 import { parseArgs } from "node:util";
 import { InvariantViolation } from "./core/invariant.ts";
-import { shiftClock } from "./io/clock.ts";
-import { serveControl } from "./io/control-server.ts";
-import { codeOf, EndProcess } from "./io/end-process.ts";
-import type { Self } from "./io/handshake-server.ts";
-import { runHost } from "./io/host-process.ts";
-import { runPoolProcess } from "./io/pool-process.ts";
-import { readProcessFile, readSecret } from "./io/process-file.ts";
-import { runQuorum } from "./io/quorum-process.ts";
-import { createReporter, type Reporter } from "./io/reporter.ts";
-import type { RunningRole } from "./io/running-process.ts";
-import { runSwitch } from "./io/switch-process.ts";
+import { runHost } from "./io/host/host-process.ts";
+import { runPoolProcess } from "./io/pool/pool-process.ts";
+import { runQuorum } from "./io/quorum/quorum-process.ts";
+import { serveControl } from "./io/shared/control/control-server.ts";
+import type { RunningRole } from "./io/shared/control/running-process.ts";
+import type { Self } from "./io/shared/net/handshake-server.ts";
+import { shiftClock } from "./io/shared/process/clock.ts";
+import { codeOf, EndProcess } from "./io/shared/process/end-process.ts";
+import { readProcessFile, readSecret } from "./io/shared/process/process-file.ts";
+import { createReporter, type Reporter } from "./io/shared/process/reporter.ts";
+import { runSwitch } from "./io/switch/switch-process.ts";
 import type { ProcessFile } from "./ports/process-file.ts";
 import { CLOCK_OFFSET_VARIABLE, EXIT, type ExitName } from "./wire/control.ts";
 

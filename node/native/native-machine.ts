@@ -1,6 +1,6 @@
 /**
  * One boot of a native guest: an unmodified program or a VM image, on a replicated volume.
- * node/io/native-client.ts starts, freezes and stops it.
+ * node/native/native-client.ts starts, freezes and stops it.
  *
  * The program executes by itself, but its block writes reach the host only as the result of `run`,
  * which the host calls only while it may serve. Clients do not pass through this class. They are

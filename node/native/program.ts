@@ -1,6 +1,6 @@
 import type { Entry, MachineResult } from "../core/machine/entry.ts";
 
-/** One boot of a native guest, as node/io/native-client.ts drives it. */
+/** One boot of a native guest, as node/native/native-client.ts drives it. */
 export interface Program {
   /** It is ready for clients, and has not failed. */
   readonly isServing: boolean;

@@ -1,6 +1,6 @@
 /**
  * The schema of the process file: the configuration that the test harness writes for each node
- * process, as JSON with mode 0600. node/io/process-file.ts reads it. It has every address and name
+ * process, as JSON with mode 0600. node/io/shared/process/process-file.ts reads it. It has every address and name
  * that the process needs, so a process never derives an address itself.
  *
  * A process is a host of the pair, a quorum service, a switch (which forwards clients to the active

@@ -54,7 +54,7 @@ export type ControlRequest =
   | { readonly kind: "clear-links"; readonly id: number; readonly links: readonly string[] }
   /**
    * Replies with `fields` that describe the process: its protocol state, write positions, memory
-   * use and event loop lag. `statusOf` in node/io/host-process.ts lists a host's.
+   * use and event loop lag. `statusOf` in node/io/host/host-process.ts lists a host's.
    */
   | ({ readonly kind: "status"; readonly id: number } & ForVm)
   /** Clean shutdown: replies with `done`, then exits with status 0. */

@@ -7,9 +7,9 @@
 import { join } from "node:path";
 import t from "tap";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
-import { openFileDevice } from "../../node/io/file-device.ts";
-import { openHostDisk } from "../../node/io/host-disk.ts";
-import { openQuorumStore } from "../../node/io/quorum-store.ts";
+import { openQuorumStore } from "../../node/io/quorum/quorum-store.ts";
+import { openFileDevice } from "../../node/io/shared/disk/file-device.ts";
+import { openHostDisk } from "../../node/io/shared/disk/host-disk.ts";
 import { commandHere } from "../chaos/cli/here.ts";
 import { unpacked } from "./fixtures.ts";
 

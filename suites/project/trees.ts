@@ -44,9 +44,9 @@ export const CLEAN: Sources = {
     'import { createHash } from "node:crypto";\nimport { PAGE_SIZE } from "../core/disk/page.ts";\n\nexport const hash = createHash("sha256").update(String(PAGE_SIZE)).digest("hex");\n',
   "node/machine/wasm.ts":
     'import { constants } from "node:zlib";\nimport type { Size } from "../ports/clock.ts";\n\nexport const level: Size | string = String(constants.Z_BEST_SPEED);\n',
-  "node/io/machine-worker.ts":
-    'import { level } from "../machine/wasm.ts";\nimport { hash } from "../wire/frame.ts";\n\nprocess.stdout.write(level + hash);\n',
-  "node/main.ts": 'import "./io/machine-worker.ts";\n',
+  "node/io/shared/machine/machine-worker.ts":
+    'import { level } from "../../../machine/wasm.ts";\nimport { hash } from "../../../wire/frame.ts";\n\nprocess.stdout.write(level + hash);\n',
+  "node/main.ts": 'import "./io/shared/machine/machine-worker.ts";\n',
   "harness/rig/rig.ts":
     'import { PAGE_SIZE } from "../../node/core/disk/page.ts";\n\nexport const rig = PAGE_SIZE;\n',
   "harness/record/types.ts": "export const RECORD_SCHEMA = 1;\n",
@@ -79,7 +79,7 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
   },
   "machine-knows-no-io": {
     path: "node/machine/planted-io.ts",
-    source: 'import "../io/machine-worker.ts";\n',
+    source: 'import "../io/shared/machine/machine-worker.ts";\n',
   },
   "bytes-need-no-io": { path: "node/wire/planted-net.ts", source: 'import "node:net";\n' },
   "node-knows-no-harness": {
@@ -88,7 +88,7 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
   },
   "beds-drive-hosts": {
     path: "harness/rig/planted-host.ts",
-    source: 'import "../../node/io/machine-worker.ts";\n',
+    source: 'import "../../node/io/shared/machine/machine-worker.ts";\n',
   },
   // The rig is free to import the core; the audit must not even by way of the rig.
   "audit-is-a-second-reader": {

@@ -1,6 +1,6 @@
 /**
  * The state machine of the network switch, which carries clients' connections to the host that runs
- * the VM (contract.ts). A driver (node/io/switch-process.ts, or the simulator) calls `stepSwitch`
+ * the VM (contract.ts). A driver (node/io/switch/switch-process.ts, or the simulator) calls `stepSwitch`
  * for every event. This file only dispatches events to the other modules.
  */
 import { unreachable } from "../invariant.ts";

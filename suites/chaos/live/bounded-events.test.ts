@@ -5,7 +5,7 @@ import t from "tap";
 import { followVm } from "../../../harness/record/by-vm.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
-import { createReporter } from "../../../node/io/reporter.ts";
+import { createReporter } from "../../../node/io/shared/process/reporter.ts";
 import { compactEvents } from "../../../node/wire/compact-events.ts";
 
 await t.test("a steady reader sees each event once, and a late one the state", async (t) => {

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import t, { type Test } from "tap";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";
-import { monotonicMs } from "../../../node/io/clock.ts";
+import { monotonicMs } from "../../../node/io/shared/process/clock.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { waitFor } from "../../support/command.ts";
 import { needsMount } from "../../support/native.ts";

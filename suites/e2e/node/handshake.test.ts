@@ -6,13 +6,13 @@
 import { connect, type Socket } from "node:net";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
-import { type Dialler, startDialler } from "../../../node/io/dialler.ts";
+import { type Dialler, startDialler } from "../../../node/io/shared/net/dialler.ts";
 import {
   type HandshakeServer,
   listenWithHandshake,
   type Self,
-} from "../../../node/io/handshake-server.ts";
-import type { Link } from "../../../node/io/link.ts";
+} from "../../../node/io/shared/net/handshake-server.ts";
+import type { Link } from "../../../node/io/shared/net/link.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { encodeHello, HELLO_BYTES_MAX, HELLO_WITHIN_MS } from "../../../node/wire/hello.ts";
 import { refuse } from "../../../node/wire/parsed.ts";

@@ -7,8 +7,8 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import t from "tap";
 import { encodeCommand } from "../../../harness/workload/resp.ts";
-import { startDialler } from "../../../node/io/dialler.ts";
-import { listenWithHandshake, type Self } from "../../../node/io/handshake-server.ts";
+import { startDialler } from "../../../node/io/shared/net/dialler.ts";
+import { listenWithHandshake, type Self } from "../../../node/io/shared/net/handshake-server.ts";
 import { freeEndpoint, SECRET, type Started, smallCluster, within } from "./small-cluster.ts";
 
 t.setTimeout(120_000);

@@ -10,7 +10,7 @@ import {
   attachControl,
   type ControlClient,
 } from "../../../harness/systems/vm/real/control-client.ts";
-import { listenWithHandshake } from "../../../node/io/handshake-server.ts";
+import { listenWithHandshake } from "../../../node/io/shared/net/handshake-server.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { freeEndpoint } from "../../e2e/node/small-cluster.ts";
 

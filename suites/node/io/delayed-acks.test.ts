@@ -1,8 +1,8 @@
 /** Acknowledgements that wait to share a packet keep their order, and are never left behind. */
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import { DelayedAcks } from "../../../node/io/delayed-acks.ts";
-import { createLanSender } from "../../../node/io/lan-sender.ts";
+import { DelayedAcks } from "../../../node/io/host/delayed-acks.ts";
+import { createLanSender } from "../../../node/io/shared/net/lan-sender.ts";
 
 const toPeer = (kind: string) => ({ kind: "send-peer", frame: { body: { kind } } }) as never;
 

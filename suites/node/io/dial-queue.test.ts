@@ -3,7 +3,7 @@
  * queue lets one VM try at a time and shares the result with the others.
  */
 import t from "tap";
-import { createDialQueue, type DialResult } from "../../../node/io/dial-queue.ts";
+import { createDialQueue, type DialResult } from "../../../node/io/shared/net/dial-queue.ts";
 
 await t.test("one VM probes a dead address, and all connect once it answers", async (t) => {
   const queue = createDialQueue(1);

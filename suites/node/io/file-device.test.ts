@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import fc from "fast-check";
 import t, { type Test } from "tap";
-import { type FileDevice, openFileDevice } from "../../../node/io/file-device.ts";
+import { type FileDevice, openFileDevice } from "../../../node/io/shared/disk/file-device.ts";
 import { sized } from "../../support/size.ts";
 
 const SIZE = 64 * 1024;
@@ -234,7 +234,7 @@ await t.test("a killed process has lost what it did not flush", async (t) => {
     "--input-type=module",
     "-e",
     KILLED,
-    pathToFileURL("dist/node/io/file-device.js").href,
+    pathToFileURL("dist/node/io/shared/disk/file-device.js").href,
     path,
   ];
   const child = spawn("/usr/bin/env", ["-u", "NODE_OPTIONS", process.execPath, ...args]);

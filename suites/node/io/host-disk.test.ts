@@ -7,8 +7,8 @@ import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import { layoutOf } from "../../../node/core/disk/layout.ts";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
-import type { FileDevice } from "../../../node/io/file-device.ts";
-import { openHostDisk } from "../../../node/io/host-disk.ts";
+import type { FileDevice } from "../../../node/io/shared/disk/file-device.ts";
+import { openHostDisk } from "../../../node/io/shared/disk/host-disk.ts";
 
 const BLOCKS = 4_096;
 const OWNER = { cluster: "c-1", host: "a", vm: "vm1", volumes: [{ id: 0, blocks: BLOCKS }] };

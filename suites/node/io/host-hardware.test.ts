@@ -6,8 +6,8 @@ import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import { type DiskFault, HEALTHY } from "../../../node/core/faults/hardware.ts";
 import { SkewedClock } from "../../../node/core/faults/skewed-clock.ts";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
-import { openHostDisk } from "../../../node/io/host-disk.ts";
-import { HostHardware } from "../../../node/io/host-hardware.ts";
+import { openHostDisk } from "../../../node/io/shared/disk/host-disk.ts";
+import { HostHardware } from "../../../node/io/shared/disk/host-hardware.ts";
 
 const OWNER = { cluster: "c-1", host: "a", vm: "vm1", volumes: [{ id: 0, blocks: 64 }] };
 const block = (fill: number): Uint8Array => new Uint8Array(BLOCK_SIZE).fill(fill);

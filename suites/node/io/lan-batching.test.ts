@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
-import { LanBatching } from "../../../node/io/lan-batching.ts";
+import { LanBatching } from "../../../node/io/host/lan-batching.ts";
 
 await t.test("input waits for an idle host, or for the next tick", async (t) => {
   let isBusy = true;

@@ -6,7 +6,7 @@
 import { once } from "node:events";
 import t, { type Test } from "tap";
 import { WebSocket, WebSocketServer } from "ws";
-import { createLink, type Link } from "../../../node/io/link.ts";
+import { createLink, type Link } from "../../../node/io/shared/net/link.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
 
 const MIB = 1024 * 1024;

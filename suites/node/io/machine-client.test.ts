@@ -13,15 +13,18 @@ import type {
   RestoredMachine,
 } from "../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
-import type { EndProcess } from "../../../node/io/end-process.ts";
-import type { MachineClient } from "../../../node/io/machine-client.ts";
-import { blocksOfRuns, runsOfBlocks } from "../../../node/io/machine-messages.ts";
+import type { MachineClient } from "../../../node/io/shared/machine/machine-client.ts";
+import { blocksOfRuns, runsOfBlocks } from "../../../node/io/shared/machine/machine-messages.ts";
+import type { EndProcess } from "../../../node/io/shared/process/end-process.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
 import { assembleGuest } from "../machine/tiny-guest.ts";
 
 // Uses the built worker, because compiling TypeScript in a thread takes two seconds.
-const built: unknown = await import(pathToFileURL("dist/node/io/machine-client.js").href);
-const { createMachineClient } = built as typeof import("../../../node/io/machine-client.ts");
+const built: unknown = await import(
+  pathToFileURL("dist/node/io/shared/machine/machine-client.js").href
+);
+const { createMachineClient } =
+  built as typeof import("../../../node/io/shared/machine/machine-client.ts");
 
 const KV = new Uint8Array(readFileSync("node/guests/kv.wasm"));
 /** `loop br 0 end` */

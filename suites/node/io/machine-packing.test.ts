@@ -9,7 +9,7 @@ import {
   packResult,
   unpackEntries,
   unpackResult,
-} from "../../../node/io/machine-packing.ts";
+} from "../../../node/io/shared/machine/machine-packing.ts";
 
 const count = fc.maxSafeNat();
 const bytes = fc.uint8Array({ maxLength: 40 });

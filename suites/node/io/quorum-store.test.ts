@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import t, { type Test } from "tap";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
-import { EndProcess } from "../../../node/io/end-process.ts";
-import { openQuorumStore } from "../../../node/io/quorum-store.ts";
+import { openQuorumStore } from "../../../node/io/quorum/quorum-store.ts";
+import { EndProcess } from "../../../node/io/shared/process/end-process.ts";
 import { smallCluster } from "../../e2e/node/small-cluster.ts";
 
 const OWNER = { cluster: "c-1", service: "q1" } as const;

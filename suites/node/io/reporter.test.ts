@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import { createReporter } from "../../../node/io/reporter.ts";
+import { createReporter } from "../../../node/io/shared/process/reporter.ts";
 
 await t.test(
   "a late observer gets every event, except counts that another has consumed",

@@ -20,7 +20,7 @@ const SAVE = `
 
 await t.test("blocks for which the disk has no room are not saved", async (t) => {
   const script = 'ulimit -f 20; unset NODE_OPTIONS; exec "$0" "$@"';
-  const url = pathToFileURL("dist/node/io/saved-blocks.js").href;
+  const url = pathToFileURL("dist/node/io/host/saved-blocks.js").href;
   const node = [process.execPath, "--input-type=module", "-e", SAVE, url];
   const folder = t.testdir();
   const child = spawn("bash", ["-c", script, ...node, join(folder, "a.disk")]);

@@ -7,8 +7,8 @@ import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { openFileDevice } from "../../../node/io/file-device.ts";
-import { openQuorumStore } from "../../../node/io/quorum-store.ts";
+import { openQuorumStore } from "../../../node/io/quorum/quorum-store.ts";
+import { openFileDevice } from "../../../node/io/shared/disk/file-device.ts";
 
 function replace(t: Test, name: "fdatasync" | "fsyncSync", by: unknown): void {
   const original = fs[name];

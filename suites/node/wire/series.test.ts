@@ -8,8 +8,8 @@ import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import t from "tap";
 import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
-import { createLanSender } from "../../../node/io/lan-sender.ts";
-import type { Link } from "../../../node/io/link.ts";
+import { createLanSender } from "../../../node/io/shared/net/lan-sender.ts";
+import type { Link } from "../../../node/io/shared/net/link.ts";
 import { seal } from "../../../node/wire/envelope.ts";
 import { encodeHello, parseHello } from "../../../node/wire/hello.ts";
 import {

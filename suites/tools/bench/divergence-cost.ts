@@ -19,7 +19,7 @@ import { withRecords } from "./scenario-batch.ts";
 const RATIO_MAX = 1.03;
 const WRITES = { warmUp: 6_000, window: 3_000 };
 const WINDOWS = 3;
-/** The call in node/io/control-server.ts that starts the reports. */
+/** The call in node/io/shared/control/control-server.ts that starts the reports. */
 const FEED_CALL = "?.feedChecksums?.(";
 
 export function divergenceCost(bench: Bench): Promise<readonly Row[]> {

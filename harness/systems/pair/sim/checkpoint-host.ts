@@ -1,6 +1,6 @@
 /**
  * Attaches a checkpointed VM to a simulated host. It is the factory of that host's machines, and
- * runs the same replica and feeder as node/io/checkpoint-client.ts does on a real one.
+ * runs the same replica and feeder as node/checkpoint/checkpoint-client.ts does on a real one.
  */
 import { Feeder } from "../../../../node/checkpoint/feeder.ts";
 import { Replica } from "../../../../node/checkpoint/replica.ts";

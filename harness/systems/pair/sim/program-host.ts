@@ -1,6 +1,6 @@
 /**
  * Attaches a simulated native program to a simulated host. It is the factory of that host's
- * machines, and follows the host's steps as node/io/native-client.ts does on a real one.
+ * machines, and follows the host's steps as node/native/native-client.ts does on a real one.
  */
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import { invariant } from "../../../../node/core/invariant.ts";

@@ -1,5 +1,5 @@
 /**
- * Group commit for a simulated host's disk, like node/io/host-disk.ts on a real one. The host
+ * Group commit for a simulated host's disk, like node/io/shared/disk/host-disk.ts on a real one. The host
  * passes in the disk operations of its protocol code, and gets the completions through `dispatch`.
  *
  * Commits that arrive during a flush share the next one. The host's metadata has two slots on disk.

@@ -12,7 +12,7 @@ export const IO_MUTATIONS: readonly Mutation[] = [
     rule: "P1",
     edits: [
       {
-        file: "node/io/file-device.ts",
+        file: "node/io/shared/disk/file-device.ts",
         find: "fdatasync(this.#file, end)",
         replace: "setImmediate(end, null)",
       },
@@ -22,14 +22,18 @@ export const IO_MUTATIONS: readonly Mutation[] = [
   {
     name: "the quorum store is renamed without fsync",
     rule: "P12",
-    edits: [{ file: "node/io/quorum-store.ts", find: "fsyncSync(handle);", replace: "" }],
+    edits: [{ file: "node/io/quorum/quorum-store.ts", find: "fsyncSync(handle);", replace: "" }],
     beyondPlans: SYNC_CALLS,
   },
   {
     name: "the quorum process never stores its records",
     rule: "P12",
     edits: [
-      { file: "node/io/quorum-process.ts", find: "store.persist(effect.records);", replace: "" },
+      {
+        file: "node/io/quorum/quorum-process.ts",
+        find: "store.persist(effect.records);",
+        replace: "",
+      },
     ],
     beyondPlans: {
       why: "The simulator has a store of its own",
