@@ -7,6 +7,7 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
+import { isNative } from "../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { limitFor } from "./expectations-schema.ts";
@@ -77,9 +78,7 @@ function withGuest(plan: Plan, { guest, option }: RunSettings): Plan {
   const definition = guestOf(topology);
   requireFeatures(definition, topology);
   definition.validate?.(topology);
-  return definition.program === undefined
-    ? { ...plan, topology }
-    : atNativePace({ ...plan, topology });
+  return isNative(definition) ? atNativePace({ ...plan, topology }) : { ...plan, topology };
 }
 
 /** A random plan's times suit the default guest, with its small volume and its cheap client. */
@@ -157,6 +156,6 @@ export function onGuest(scenario: Scenario, guest: string | undefined): Scenario
 export function withoutNativeLimit(plan: Plan): Plan {
   const { interruptionMaxMs, ...expect } = plan.expect;
   const omittedLimitMs = limitFor(interruptionMaxMs, plan.bed);
-  if (omittedLimitMs === undefined || guestOf(plan.topology).program === undefined) return plan;
+  if (omittedLimitMs === undefined || !isNative(guestOf(plan.topology))) return plan;
   return { ...plan, expect, omittedLimitMs };
 }

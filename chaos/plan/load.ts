@@ -173,7 +173,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
     traitsOf(name).replacesProbe || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
     const guest = hostedGuestOf(topology);
-    if (guest !== undefined && guest.imageBytes === undefined) {
+    if (guest !== undefined && guest.kind !== "image") {
       const hint =
         "Give a request file with --workload ./requests.http, or add client or connect to the guest's file.";
       return [`needs a client for the guest ${guest.name}`, hint];

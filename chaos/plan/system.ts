@@ -11,6 +11,7 @@ import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/r
 import { HarnessError } from "../../harness/support/errors.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
+import { programOf } from "../../harness/systems/vm/guests/guest.ts";
 import {
   type GuestChoice,
   guestAtLevel,
@@ -63,7 +64,7 @@ export function parseSystem({ system, options = {}, guest }: SystemChoice): Syst
   const definition = systemOf({ system });
   requireLoaded({ system });
   const choice = parseGuest({ system, guest });
-  const { program } = guestOf(choice);
+  const program = programOf(guestOf(choice));
   const entries = { ...definition.options, ...optionSchemasOf(program?.options) };
   const names = Object.keys(entries).join(", ");
   const hint = `The options of ${(program ?? definition).name}: ${names === "" ? "none" : names}.`;
@@ -89,8 +90,8 @@ export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
 
 /** Why the guest cannot take a fault or an operator command, or null. */
 export function refusalByGuest(choice: LevelChoice, step: string): string | null {
-  const { name, unsupported = {} } = guestAtLevel(choice);
-  const why = unsupported[step];
+  const { name, refusedSteps } = guestAtLevel(choice);
+  const why = refusedSteps[step];
   return why === undefined ? null : `the guest ${name} does not support ${step}: ${why}`;
 }
 

@@ -11,6 +11,7 @@ import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
+import { moduleOf } from "../../harness/systems/vm/guests/guest.ts";
 import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
@@ -46,7 +47,7 @@ function unmetNeed(spec: ClusterSpec): string | null {
   if (!hasCapability({ system }, "pair")) return "a pair at Level 2 or 3";
   if (vms.length > 1) return `a cluster with one VM, not ${vms.length}`;
   if (peerLoss === "continue") return "peerLoss: preferred, because it cannot follow a split brain";
-  const most = guestOf(spec).wasm === undefined ? VOLUME_BLOCKS_MAX : DR_VOLUME_BLOCKS_MAX;
+  const most = moduleOf(guestOf(spec)) === undefined ? VOLUME_BLOCKS_MAX : DR_VOLUME_BLOCKS_MAX;
   return volumeBlocks > most ? `volumeBlocks of at most ${most}` : null;
 }
 
@@ -114,7 +115,7 @@ export function clusterSpec(
   });
   requireFeatures(guestOf(spec), spec);
   admitDr(spec);
-  if (spec.volumeBlocks > SMALL_BLOCKS_MAX && guestOf(spec).wasm !== undefined) {
+  if (spec.volumeBlocks > SMALL_BLOCKS_MAX && moduleOf(guestOf(spec)) !== undefined) {
     const message = `topology.volumeBlocks must be at most ${SMALL_BLOCKS_MAX} for this guest`;
     const hint = "A WebAssembly guest holds its volume in memory. A native guest can have 16 GiB.";
     throw new HarnessError("BAD_SCENARIO", message, { hint });

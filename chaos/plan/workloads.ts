@@ -90,7 +90,7 @@ interface Target {
  * need the full times.
  */
 function isRealWasm(of: Target): boolean {
-  return !isSimulated(of.bed) && hostedGuestOf(of)?.wasm !== undefined;
+  return !isSimulated(of.bed) && hostedGuestOf(of)?.kind === "wasm";
 }
 
 /** The reply counts that end a phase early. Null if the phases always last their full time. */

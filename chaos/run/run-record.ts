@@ -10,6 +10,7 @@ import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
 import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
+import { isNative } from "../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 
@@ -44,7 +45,7 @@ export function openRunRecord(options: RecordOptions & { readonly root: string }
     close(verdict, facts) {
       record.close(verdict, facts);
       // A native guest's disks are sparse, but an upload or a copy reads all 16 GiB of each.
-      if (verdict.verdict === "pass" && guestOf(plan.topology).program !== undefined)
+      if (verdict.verdict === "pass" && isNative(guestOf(plan.topology)))
         rmSync(join(record.folder, "disks"), { recursive: true, force: true });
     },
   };

@@ -47,9 +47,8 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
-  const { unsupported = {} } = guest;
   const use = first === undefined ? null : clientCommandOf(guest, first);
-  const isMovable = level >= 2 && !("migrate" in unsupported);
+  const isMovable = level >= 2 && !("migrate" in guest.refusedSteps);
   const vmRows = [
     ...addresses,
     ...(use === null ? [] : [["use it", use] as const]),

@@ -3,6 +3,7 @@
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
@@ -93,10 +94,10 @@ function requireProbedUrl(
   const isHttp =
     traitsOf(workload).requests !== undefined ||
     (/^https?:\/\//i.test(workload) && URL.canParse(workload));
-  const isNative = guestOf(target).program !== undefined;
-  const isServer = isNative || systemOf(target).stack !== undefined;
+  const hasProgram = isNative(guestOf(target));
+  const isServer = hasProgram || systemOf(target).stack !== undefined;
   if (isHttp && isServer && consolePort !== undefined) return;
-  if (isNative)
+  if (hasProgram)
     throw new UsageError(
       "up --workload takes a URL or a .http file, and needs --console, which sends the requests",
       "Example: --guest ./my-app.mjs --console --workload ./requests.http",

@@ -23,6 +23,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   applyGates,
@@ -229,7 +230,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
 /** Random plans for Faultline's own hosts. The seed also picks the cluster's configuration. */
 function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
   const { name, level, guest, bootMs = 0 } = asked;
-  const { beds, program } = guestOf({ guest });
+  const { beds } = guestOf({ guest });
   const bed = asked.bed ?? beds.find(isSimulated) ?? "local";
   const profile = profileNamed(name);
   const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
@@ -238,7 +239,7 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
     const hint = `Use swarm/everything --system ${system.name}.`;
     throw new UsageError(`${system.name} has no profile ${name}`, hint);
   }
-  if (asked.option !== undefined && program === undefined) {
+  if (asked.option !== undefined && !isNative(guestOf({ guest }))) {
     throw new UsageError("a profile draws the cluster's options itself", "Leave --option out.");
   }
   if (bootMs !== 0) {

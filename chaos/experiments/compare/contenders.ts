@@ -16,6 +16,7 @@ import {
   SYSTEMS,
   systemOf,
 } from "../../../harness/systems/registry.ts";
+import { programOf } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { span } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
@@ -96,7 +97,7 @@ export async function entrantsOf(
 }
 
 function isOfGuest(option: string, { guest }: Conditions): boolean {
-  return Object.hasOwn(guestOf({ guest }).program?.options ?? {}, option);
+  return Object.hasOwn(programOf(guestOf({ guest }))?.options ?? {}, option);
 }
 
 async function offerOf(given: string, cwd: string): Promise<Offer> {

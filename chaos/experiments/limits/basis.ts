@@ -6,6 +6,7 @@
 import { isSimulated, usesRealSites } from "../../../harness/record/beds.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import { GUESTS, guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import { WORKLOADS } from "../../../harness/workload/registry.ts";
@@ -74,7 +75,7 @@ function sourceOf({ system, method: { workload } }: Settings, bed: string): Basi
     GUESTS.includes(guest) &&
     (workload === undefined || WORKLOADS.some(({ name }) => name === workload.name));
   if (!isBuiltIn || usesRealSites(bed)) return "measured";
-  return guest.program === undefined ? "simulated" : "calculated";
+  return isNative(guest) ? "calculated" : "simulated";
 }
 
 /**

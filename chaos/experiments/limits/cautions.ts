@@ -2,6 +2,7 @@
 import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Method } from "./experiment.ts";
 import type { SweepFlags } from "./flags.ts";
@@ -23,8 +24,8 @@ export function cautionsOf(flags: SweepFlags, method: Method): string[] {
   const named = isDatabase === true ? undefined : request;
   return [
     ...(isHasty ? [HASTY] : []),
-    ...(guest?.wasm !== undefined && new Set(named?.operations).size > 1 ? [HELD_READS] : []),
-    ...(guest?.program === undefined ? [] : [UNCACHED_READS]),
+    ...(guest?.kind === "wasm" && new Set(named?.operations).size > 1 ? [HELD_READS] : []),
+    ...(isNative(guest) ? [UNCACHED_READS] : []),
     ...(named?.rowsPerCommit === undefined ? [] : [ONE_WRITE]),
     ...(flush?.cautions ?? []),
   ];

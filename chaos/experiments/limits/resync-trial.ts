@@ -52,7 +52,7 @@ export function resyncSpecOf(spec: ClusterSpec, bed: string, scale = 1): Cluster
       level: 2,
       volumeBlocks: Math.max(spec.volumeBlocks, (scale * COPY.maxBytes.simulated) / BLOCK_SIZE),
     };
-  const hasRoom = guestOf(spec).wasm === undefined;
+  const hasRoom = guestOf(spec).kind !== "wasm";
   return { ...spec, level: 2, ...(!hasRoom && ROOM) };
 }
 

@@ -127,7 +127,7 @@ export function loadOptionsOf(job: Method & Pick<PointJob, "spec">): LoadOptions
   return {
     valueBytes,
     isCompacted: guest === guestOf({}),
-    ...(guest?.wasm === undefined && { writers: Math.max(0, ...clientCountsOf(objectives)) }),
+    ...(guest?.kind !== "wasm" && { writers: Math.max(0, ...clientCountsOf(objectives)) }),
     ...(isDatabase === true && {
       database: { isLockstep: spec.level === 3, processingMs, hasJournal: job.rate !== undefined },
     }),
@@ -177,11 +177,11 @@ export function planOfPoint(
  * over eight a round trip, and on a long link those would look like a queue.
  */
 function shortestPeriodMs(spec: ClusterSpec): number {
-  const isPipelined = hostedGuestOf(spec)?.wasm !== undefined;
+  const isPipelined = hostedGuestOf(spec)?.kind === "wasm";
   const rttMs = 2 * spec.linkDelayMs;
-  const { imageBytes, probePeriodMs = 0 } = guestOf(spec);
+  const { kind, probePeriodMs = 0 } = guestOf(spec);
   // An emulated VM serves few requests.
-  if (imageBytes !== undefined) return Math.max(probePeriodMs, Math.ceil(rttMs / 10));
+  if (kind === "image") return Math.max(probePeriodMs, Math.ceil(rttMs / 10));
   if (!isPipelined) return Math.ceil(rttMs / 10);
   return rttMs > LONG_LINK_MS ? Math.ceil(rttMs / 6) : 0;
 }

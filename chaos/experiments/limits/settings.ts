@@ -12,6 +12,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import { accelerator } from "../../../harness/systems/vm/guests/image/qemu.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
@@ -102,8 +103,8 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   const flags = withTimeoutOption(given);
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
   // A native guest is an ordinary program, such as PostgreSQL. It cannot run in lockstep.
-  const isNative = guestOf(flags).program !== undefined;
-  const levels = levelsIn(flags.level ?? (isNative ? "2" : "2,3"));
+  const hasProgram = isNative(guestOf(flags));
+  const levels = levelsIn(flags.level ?? (hasProgram ? "2" : "2,3"));
   const system = systemFrom(flags);
   if (system.guest !== undefined) requireGuestFits(system, levels, flags);
   const method = methodOf(flags, workload, cwd);
@@ -115,7 +116,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   // For such a question, the HTML report compares Level 2, Level 3 and disaster recovery.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
-  const imageBootMs = guestOf(flags).imageBytes === undefined ? 0 : (guestOf(flags).bootMs ?? 0);
+  const imageBootMs = guestOf(flags).kind !== "image" ? 0 : (guestOf(flags).bootMs ?? 0);
   const sites = rtts.map((rtt) => sitesAt(rtt, flags));
   return {
     system,
@@ -138,7 +139,8 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
       }
     },
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
-    hasDr: flags.withDr === true || (isQuestion && canDr && !isNative && flags.level === undefined),
+    hasDr:
+      flags.withDr === true || (isQuestion && canDr && !hasProgram && flags.level === undefined),
     method,
     description: { ...description, canDr },
   };
@@ -209,7 +211,7 @@ function methodOf(
 
 /** Whether the guest is a VM image that runs without KVM, as it always does at Level 3. */
 function isEmulated(flags: SweepFlags): boolean {
-  if (guestOf(flags).imageBytes === undefined) return false;
+  if (guestOf(flags).kind !== "image") return false;
   return accelerator() === "tcg" || flags.level?.includes("3") === true;
 }
 
@@ -243,7 +245,7 @@ function descriptionOf(
     ...(systemOf(flags).vms !== undefined && {
       guest: {
         name: guestOf(flags).name,
-        isNative: guestOf(flags).program !== undefined,
+        isNative: isNative(guestOf(flags)),
         ...(isEmulated(flags) && { isEmulated: true }),
       },
     }),

@@ -22,13 +22,14 @@ export function vmItems(
   canRestart: boolean,
   guest: GuestDefinition,
 ): readonly VmItem[] {
-  const { unsupported = {} } = guest;
   const levels: typeof LEVELS =
-    guest.checkpoints === undefined ? LEVELS : { ...LEVELS, 3: "checkpoints" };
+    guest.kind === "image" && guest.checkpoints !== undefined
+      ? { ...LEVELS, 3: "checkpoints" }
+      : LEVELS;
   const isSupported = ({ label }: Action): boolean =>
     !(label === "Migrate"
-      ? "migrate" in unsupported
-      : /Level [13]/.test(label) && "level" in unsupported);
+      ? "migrate" in guest.refusedSteps
+      : /Level [13]/.test(label) && "level" in guest.refusedSteps);
   return vms.map((status) => {
     const { vm, level, active, resyncPercent, clients } = status;
     const priority = pool?.vms.find((other) => other.vm === vm)?.priority;

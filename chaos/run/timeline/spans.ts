@@ -4,9 +4,11 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { Geography } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
 import {
   bootMsOf,
-  guestAtLevel,
+  guestOf,
+  isCheckpointed,
   type LevelChoice,
 } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -29,8 +31,9 @@ export function redundantWithinMs(topology: Topology): number {
   const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
   const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
   const { claimWait } = timingOf(topology);
-  const { joinMs = 0, program } = guestAtLevel(topology);
-  const firstCopyMs = program !== undefined && topology.dr !== undefined ? FIRST_COPY_MS : 0;
+  const guest = guestOf(topology);
+  const joinMs = guest.kind === "image" && isCheckpointed(topology) ? guest.joinMs : 0;
+  const firstCopyMs = isNative(guest) && topology.dr !== undefined ? FIRST_COPY_MS : 0;
   return (
     Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) +
     bootDelayMs +

@@ -11,12 +11,14 @@ export function guestTable(): string {
     [...GUESTS, ...GUEST_FILES].map((guest) => [
       code(guest.name),
       levelsOf(guest).join(", "),
-      guest.checkpointed === undefined ? yesUnless(guest.refusals.dr) : "at Level 2",
+      (guest.atLevel3 ?? guest).refusals.dr === guest.refusals.dr
+        ? yesUnless(guest.refusals.dr)
+        : "at Level 2",
       yesUnless(guest.refusals.vms),
       guest.beds.map(code).join(", "),
-      Object.keys(guest.unsupported ?? {})
+      Object.keys(guest.refusedSteps)
         .map((step) => {
-          const atLevel3 = (guest.checkpointed ?? guest).unsupported ?? {};
+          const atLevel3 = (guest.atLevel3 ?? guest).refusedSteps;
           return step in atLevel3 ? code(step) : `${code(step)} (at Level 2)`;
         })
         .join(", "),

@@ -28,6 +28,7 @@ import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { noHost } from "../../../rig/targets.ts";
 import { DivergenceMeter } from "../../vm/divergence/meter.ts";
+import { simulatedTraitsOf } from "../../vm/guests/guest.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
 import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
@@ -220,7 +221,7 @@ function configOf(
       processor: spec.hardware?.[name]?.processor ?? MACHINE.processor,
       memoryPages: spec.memoryPages,
     },
-    traits: guestOf(spec).simulatedAs,
+    traits: simulatedTraitsOf(guestOf(spec)),
     bootDelay: spec.bootDelayMs,
     timing,
   };

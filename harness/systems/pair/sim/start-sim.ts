@@ -6,6 +6,7 @@ import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
+import { moduleOf, simulatedTraitsOf } from "../../vm/guests/guest.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { builtFactory } from "../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
@@ -54,7 +55,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
       silenceUs: millis(spec.failureTimeout ?? 0),
       mayFlip: () => rig.machinesOf(vm).hasFlipped,
       maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
-      readsDisk: guestOf(spec).simulatedAs?.readsDisk,
+      readsDisk: simulatedTraitsOf(guestOf(spec))?.readsDisk,
       isCompared: spec.release === "compared",
       violated(name, detail) {
         if (bed.isStopped) return;
@@ -64,7 +65,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     });
   const cluster: Cluster = buildCluster(bed, {
     spec,
-    factory: options.factory ?? (guestOf(spec).wasm === undefined ? null : builtFactory(spec)),
+    factory: options.factory ?? (moduleOf(guestOf(spec)) === undefined ? null : builtFactory(spec)),
     makeCore: options.makeCore ?? makeCore,
     watchOf,
     exited: (name, status) => bed.endedByItself(name, status),

@@ -13,36 +13,56 @@ import type { GuestClient } from "../../../workload/contract.ts";
 import type { HostedProgram } from "./native/contract.ts";
 import type { Support } from "./support.ts";
 
-export interface GuestDefinition extends Support {
-  /** Also identifies the data on its volume: hosts and data folders refuse another name. */
-  readonly name: string;
-  /** One line for `faultline list`. */
-  readonly summary: string;
-  /** Path of its WebAssembly module. A native guest has none. */
+export type GuestDefinition = WasmGuest | SimulatedGuest | NativeGuest;
+
+/** Runs unmodified on the mirrored disk, outside its host's process. */
+export type NativeGuest = ProgramGuest | ImageGuest;
+
+/** A deterministic module, which the host's process executes. */
+export interface WasmGuest extends GuestBase {
+  readonly kind: "wasm";
+  /** The path of the module. */
+  wasm(): string;
+}
+
+/** A stand-in, which the simulator runs in place of a native guest. */
+export interface SimulatedGuest extends GuestBase {
+  readonly kind: "simulated";
+  readonly simulatedAs: MachineTraits;
+  /** The path of the module that a simulated emulator executes. */
   wasm?(): string;
-  /** Set for a stand-in, which the simulator runs in place of a machine with these traits. */
-  readonly simulatedAs?: MachineTraits;
-  /**
-   * The program of a native guest, which runs unmodified on the mirrored disk. Absent if only a
-   * stored plan names the guest.
-   */
+}
+
+/** A program that is installed on this machine. */
+export interface ProgramGuest extends GuestBase {
+  readonly kind: "program";
+  /** Absent if only a stored plan names the guest. */
   readonly program?: HostedProgram;
-  /** Set for a disk image, which `program` boots. The size of its disk. */
+}
+
+/** A disk image, which QEMU boots. The optional members are absent until its file is loaded. */
+export interface ImageGuest extends GuestBase {
+  readonly kind: "image";
+  /** How long copying its memory to the standby may take. The start's deadline allows for it. */
+  readonly joinMs: number;
+  readonly program?: HostedProgram;
+  /** The size of its disk. */
   readonly imageBytes?: number;
+  /** What its hosts need to take checkpoints. It depends on the options. */
+  readonly checkpoints?: NativeFile["checkpoints"];
   /** The members that depend on the options. `configuredGuestOf` applies it. */
   withOptions?(
     options: Readonly<Record<string, unknown>>,
     isCheckpointed: boolean,
-  ): Partial<GuestDefinition>;
-  /**
-   * Set if a cluster that starts at Level 3 replicates it by checkpoints. These members then replace
-   * its own. `guestAtLevel` applies them.
-   */
-  readonly checkpointed?: Pick<GuestDefinition, "unsupported" | "joinMs">;
-  /** What its hosts need to take checkpoints. It depends on the options. */
-  readonly checkpoints?: NativeFile["checkpoints"];
-  /** How long copying its memory to the standby may take. The start's deadline allows for it. */
-  readonly joinMs?: number;
+  ): Pick<ImageGuest, "program" | "checkpoints" | "client" | "clientCommand">;
+}
+
+/** What every kind has. The optional members replace defaults that suit the key-value guest. */
+interface GuestBase extends Support {
+  /** Also identifies the data on its volume: hosts and data folders refuse another name. */
+  readonly name: string;
+  /** One line for `faultline list`. */
+  readonly summary: string;
   /** A command with which a user can connect to it. Default: `redis-cli`. Null: there is none. */
   readonly clientCommand?: (vm: Endpoint) => string | null;
   /** For the topology fields that the user leaves out. `failureTimeout` is a minimum. */
@@ -57,14 +77,30 @@ export interface GuestDefinition extends Support {
   readonly thinkMs?: number;
   /** Replaces the usual time that clients wait for a reply. */
   readonly clientTimeoutMs?: number;
-  /** The faults and operator commands that it cannot take, with the reason. */
-  readonly unsupported?: Readonly<Record<string, string>>;
   /** How clients talk to it. Default: the commands of the key-value guest. */
   readonly client?: GuestClient;
-  /** Throws BAD_SCENARIO for a cluster that the guest cannot run on. */
+  /** Throws BAD_SCENARIO for a size or an option that is out of the guest's range. */
   validate?(spec: ClusterSpec): void;
   /** The guest's own checkers. They run on every record. */
   check?(record: SystemRecord): readonly CheckResult[];
+}
+
+export function isNative(guest: GuestDefinition | undefined): guest is NativeGuest {
+  return guest?.kind === "program" || guest?.kind === "image";
+}
+
+/** The program that hosts start, if the guest is native and its file has been loaded. */
+export function programOf(guest: GuestDefinition): HostedProgram | undefined {
+  return isNative(guest) ? guest.program : undefined;
+}
+
+/** The path of the WebAssembly module that the guest executes, if any. */
+export function moduleOf(guest: GuestDefinition): string | undefined {
+  return isNative(guest) ? undefined : guest.wasm?.();
+}
+
+export function simulatedTraitsOf(guest: GuestDefinition): MachineTraits | undefined {
+  return guest.kind === "simulated" ? guest.simulatedAs : undefined;
 }
 
 /** Null if Faultline knows no client program for this guest. */

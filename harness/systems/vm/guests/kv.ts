@@ -3,10 +3,11 @@
  * WebAssembly (node/guests/kv).
  */
 import { builtFile } from "../../../support/package-paths.ts";
-import type { GuestDefinition } from "./guest.ts";
+import type { WasmGuest } from "./guest.ts";
 import { supportExcept } from "./support.ts";
 
-export const kv: GuestDefinition = {
+export const kv: WasmGuest = {
+  kind: "wasm",
   name: "kv",
   summary: "a key-value store that speaks the Redis protocol (the default)",
   ...supportExcept({}),

@@ -10,7 +10,7 @@ import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { isModulePath } from "../../../support/user-module.ts";
 import { checkpointed } from "./checkpointed.ts";
-import type { GuestDefinition } from "./guest.ts";
+import { type GuestDefinition, moduleOf } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
 import { kv } from "./kv.ts";
 import { recordedNative } from "./native/definition.ts";
@@ -85,13 +85,13 @@ export type LevelChoice = GuestChoice & Partial<Pick<ClusterSpec, "level" | "vms
 /** The level at which a cluster starts decides this for as long as it runs. */
 export function isCheckpointed(choice: LevelChoice): boolean {
   const level = choice.vms?.[0]?.level ?? choice.level;
-  return level === 3 && guestOf(choice).checkpointed !== undefined;
+  return level === 3 && guestOf(choice).kind === "image";
 }
 
 /** The guest as a cluster that starts at this level runs it. */
 export function guestAtLevel(choice: LevelChoice): GuestDefinition {
   const guest = guestOf(choice);
-  return isCheckpointed(choice) ? { ...guest, ...guest.checkpointed } : guest;
+  return isCheckpointed(choice) ? { ...guest, ...guest.atLevel3 } : guest;
 }
 
 /** The guest with the program and client that its options select. */
@@ -99,13 +99,14 @@ export function configuredGuestOf(
   spec: LevelChoice & Pick<ClusterSpec, "options">,
 ): GuestDefinition {
   const guest = guestAtLevel(spec);
+  if (guest.kind !== "image") return guest;
   return { ...guest, ...guest.withOptions?.(spec.options ?? {}, isCheckpointed(spec)) };
 }
 
 /** The guest's `.wasm`. Hosts do not read a native guest's, which is just its name. */
 export function wasmOf(choice: GuestChoice): string {
   const guest = guestOf(choice);
-  return guest.wasm?.() ?? guest.name;
+  return moduleOf(guest) ?? guest.name;
 }
 
 /** The longest that a boot may take, in milliseconds, beyond the host's own work. */

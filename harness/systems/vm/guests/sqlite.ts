@@ -5,13 +5,14 @@
 import { checkIntegrity } from "../../../check/integrity.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";
-import type { GuestDefinition } from "./guest.ts";
+import type { WasmGuest } from "./guest.ts";
 import { supportExcept } from "./support.ts";
 
 const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
 
 /** SQLite in WebAssembly: node/guests/sqlite. */
-export const sqlite: GuestDefinition = {
+export const sqlite: WasmGuest = {
+  kind: "wasm",
   name: "sqlite",
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
   ...supportExcept({}),

@@ -1,7 +1,7 @@
 /** Defines the guest of `swarm/native`, which stands in for a native program in the simulator. */
 import { PROGRAM_TRAITS } from "../../../../node/core/machine/traits.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { GuestDefinition } from "./guest.ts";
+import type { SimulatedGuest } from "./guest.ts";
 import { supportExcept } from "./support.ts";
 
 const NO_MEMORY = "the host has no access to a native program's memory";
@@ -12,7 +12,8 @@ const PAIR_ONLY = {
 };
 const SIM_ONLY = { why: "it is a simulated program", instead: "Use --bed sim, or --guest redis." };
 
-export const uncached: GuestDefinition = {
+export const uncached: SimulatedGuest = {
+  kind: "simulated",
   name: "uncached",
   summary: "a simulated native program that reads its disk for every request",
   ...supportExcept({
@@ -23,10 +24,10 @@ export const uncached: GuestDefinition = {
     local: SIM_ONLY,
     compose: SIM_ONLY,
     ssh: SIM_ONLY,
+    steps: { "memory-bitflip": NO_MEMORY },
   }),
   simulatedAs: PROGRAM_TRAITS,
   client: { dialect: "uncached" },
-  unsupported: { "memory-bitflip": NO_MEMORY },
   validate({ volumeBlocks }) {
     if (volumeBlocks >= VOLUME_BLOCKS_MIN) return;
     const message = `the guest uncached needs ${VOLUME_BLOCKS_MIN} blocks or more`;

@@ -5,14 +5,15 @@ import { compileGuest } from "../../../../node/machine/abi.ts";
 import { GuestRefused } from "../../../../node/machine/guest-refused.ts";
 import { createMachineFactory } from "../../../../node/machine/machine.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import type { GuestDefinition } from "./guest.ts";
+import type { WasmGuest } from "./guest.ts";
 import { supportExcept } from "./support.ts";
 
 const MODULE_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The guest that a stored plan names. Its file is not read, and may no longer exist. */
-export function recordedGuest(path: string): GuestDefinition {
+export function recordedGuest(path: string): WasmGuest {
   return {
+    kind: "wasm",
     name: basename(path),
     summary: path,
     ...supportExcept({
@@ -23,7 +24,7 @@ export function recordedGuest(path: string): GuestDefinition {
 }
 
 /** @throws HarnessError BAD_SCENARIO unless the file is a module for the guest ABI */
-export function loadWasmGuest(path: string): GuestDefinition {
+export function loadWasmGuest(path: string): WasmGuest {
   const wasm = readModule(path);
   unlessRefused(path, () => compileGuest(wasm));
   const fitting = new Set<number>();

@@ -1,6 +1,7 @@
 import { dirname, join } from "node:path";
 import type { NativeFile } from "../../../../node/ports/process-file.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
+import { programOf } from "../guests/guest.ts";
 import { nativeFileOf } from "../guests/native/host-file.ts";
 import { layerDirOf } from "../guests/native/host-layer.ts";
 import { isolate } from "../guests/native/isolation.ts";
@@ -16,7 +17,8 @@ export function nativeOf(
   base: FileBase,
   { spec, env }: FileContext,
 ): NativeFile | undefined {
-  const { program, imageBytes, checkpoints } = configuredGuestOf(spec);
+  const guest = configuredGuestOf(spec);
+  const program = programOf(guest);
   if (program === undefined) return undefined;
   const runDir = dirname(base.logFile);
   const layerDir = layerDirOf(dirname(base.secretFile), name);
@@ -25,7 +27,6 @@ export function nativeOf(
   const host = { address: base.control.address, logFile, env, isolation };
   return {
     ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
-    imageBytes,
-    checkpoints,
+    ...(guest.kind === "image" && { imageBytes: guest.imageBytes, checkpoints: guest.checkpoints }),
   };
 }

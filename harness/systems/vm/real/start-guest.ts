@@ -17,6 +17,7 @@ import type { RunEvent } from "../../../record/types.ts";
 import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
+import { isNative, programOf } from "../guests/guest.ts";
 import { requireCheckpointTools } from "../guests/image/checkpoints.ts";
 import { accelerator, EMULATED_PROCESSOR } from "../guests/image/qemu.ts";
 import type { HostedProgram } from "../guests/native/contract.ts";
@@ -37,7 +38,7 @@ interface Started<Whole> {
 
 /** Adds the links that a guest with its own network needs. */
 export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
-  const hasRoute = configuredGuestOf(spec).program !== undefined && !isCheckpointed(spec);
+  const hasRoute = isNative(configuredGuestOf(spec)) && !isCheckpointed(spec);
   return hasRoute ? withLinkLoops(members) : members;
 }
 
@@ -58,11 +59,12 @@ export async function startWithGuest<Whole extends Rig>(
   start: () => Promise<Started<Whole>>,
 ): Promise<Whole> {
   const { env, signal, onProgress } = options;
-  const { program, imageBytes } = configuredGuestOf(spec);
+  const guest = configuredGuestOf(spec);
+  const program = programOf(guest);
   if (program === undefined) return (await start()).rig;
   if (program.folders !== undefined)
     await requireDataFits(program.folders, spec.volumeBlocks, options);
-  const isImage = imageBytes !== undefined;
+  const isImage = guest.kind === "image";
   const version = await (isImage ? installedVersion : requireInstalled)(program, env);
   if (isCheckpointed(spec)) requireCheckpointTools(env);
   const started = await start();

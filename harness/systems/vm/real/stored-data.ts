@@ -11,6 +11,7 @@ import { STORAGE } from "../../../../node/core/pool/contract.ts";
 import { openDiskFile, readDisk } from "../../../check/disk/disk-image.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { isNative } from "../guests/guest.ts";
 import { type GuestChoice, guestOf } from "../guests/registry.ts";
 
 /** Between the clusters' blocks of ports and the ephemeral range. */
@@ -47,7 +48,7 @@ export function storedVmCount(folder: string): number {
  * created with, which was 1 GiB in 0.3.0.
  */
 export function storedVolume(folder: string, choice: GuestChoice): { volumeBlocks?: number } {
-  if (guestOf(choice).program === undefined) return {};
+  if (!isNative(guestOf(choice))) return {};
   const disks = storedFilesIn(folder).filter((path) => path.endsWith(".disk"));
   const [volumeBlocks] = disks.flatMap((path) => imageOf(path)?.vms[0]?.volumes[0]?.blocks ?? []);
   return volumeBlocks === undefined ? {} : { volumeBlocks };

@@ -12,9 +12,9 @@ import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
 import type { ClientUrl } from "../../../stack/setup/client-url.ts";
-import type { GuestDefinition } from "../guest.ts";
+import type { ImageGuest } from "../guest.ts";
 import type { NativeProgram } from "../native/contract.ts";
-import { recordedNative } from "../native/definition.ts";
+import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";
 import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
 import { supportExcept } from "../support.ts";
 import { CHECKPOINTED, refuseUnfitForCheckpoints, UNSUPPORTED_AT_LEVEL_2 } from "./checkpoints.ts";
@@ -35,11 +35,17 @@ export function isImageFile(path: string): boolean {
  * The part of the definition that checking a stored run needs. The file is not read, and may no
  * longer exist.
  */
-export function recordedImage(path: string): GuestDefinition {
+export function recordedImage(path: string): ImageGuest {
   const native = recordedNative(basename(path));
   return {
     ...native,
-    ...supportExcept({ ...native.refusals, level3: undefined }),
+    kind: "image",
+    ...supportExcept({
+      ...NATIVE_EXCEPTIONS,
+      level3: undefined,
+      steps: { ...NATIVE_EXCEPTIONS.steps, ...UNSUPPORTED_AT_LEVEL_2 },
+      atLevel3: CHECKPOINTED,
+    }),
     // An emulated VM competes with its host for a whole processor, and serves few requests.
     defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
     bootMs: OPTIONS.startMs,
@@ -50,8 +56,7 @@ export function recordedImage(path: string): GuestDefinition {
     // A login on a cold, emulated processor takes seconds.
     clientTimeoutMs: 20_000,
     clientCommand: () => null,
-    unsupported: { ...native.unsupported, ...UNSUPPORTED_AT_LEVEL_2 },
-    checkpointed: CHECKPOINTED,
+    joinMs: 120_000,
     validate(spec) {
       native.validate?.(spec);
       refuseUnfitForCheckpoints(native.name, spec);
@@ -60,7 +65,7 @@ export function recordedImage(path: string): GuestDefinition {
 }
 
 /** @throws HarnessError BAD_SCENARIO if the file is no usable image */
-export function loadImageGuest(path: string): GuestDefinition {
+export function loadImageGuest(path: string): ImageGuest {
   const image = readImage(path);
   const recorded = recordedImage(path);
   const base = { name: recorded.name, port: HOST_PORT, options: OPTIONS, requires: QEMU };

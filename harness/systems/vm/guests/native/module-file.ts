@@ -6,7 +6,7 @@ import { parse } from "node:path";
 import * as v from "valibot";
 import { brokenModule, importUserModule, wordSchema } from "../../../../support/user-module.ts";
 import { PROTOCOLS } from "../../../external/protocols/registry.ts";
-import type { GuestDefinition } from "../guest.ts";
+import type { ProgramGuest } from "../guest.ts";
 import type { GuestFile, HostedProgram } from "./contract.ts";
 import { foldersOf } from "./data-folder.ts";
 import { defineNative } from "./definition.ts";
@@ -56,7 +56,7 @@ export function isNativeFile(path: string): boolean {
 export async function loadNativeGuest(
   path: string,
   taken: readonly string[],
-): Promise<GuestDefinition> {
+): Promise<ProgramGuest> {
   const kind = { noun: "guest", schema, guide: "docs/guides/protect-a-program.md" };
   const guest = await importUserModule<GuestFile>(path, kind);
   const { name = nameOf(path, taken), data, command, install, client: _url, ...members } = guest;

@@ -5,7 +5,7 @@
 import { postgres as protocol } from "../../../external/protocols/postgres.ts";
 import { guestClientOf } from "../../../external/protocols/registry.ts";
 import { postgres as replicated } from "../../../postgres/postgres.ts";
-import type { GuestDefinition } from "../guest.ts";
+import type { ProgramGuest } from "../guest.ts";
 import { defineNative } from "./definition.ts";
 
 /** Users connect without a password, so this role is no superuser, who could run programs. */
@@ -24,7 +24,7 @@ export function startupMessage(user = USER): Uint8Array {
   return message;
 }
 
-export const postgres: GuestDefinition = {
+export const postgres: ProgramGuest = {
   ...defineNative({
     name: "postgres",
     summary: "an unmodified PostgreSQL server",

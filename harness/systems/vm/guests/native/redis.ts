@@ -4,10 +4,10 @@
  */
 import { redis as protocol } from "../../../external/protocols/redis.ts";
 import { guestClientOf } from "../../../external/protocols/registry.ts";
-import type { GuestDefinition } from "../guest.ts";
+import type { ProgramGuest } from "../guest.ts";
 import { defineNative } from "./definition.ts";
 
-export const redis: GuestDefinition = {
+export const redis: ProgramGuest = {
   ...defineNative({
     name: "redis",
     summary: "an unmodified Redis server",
