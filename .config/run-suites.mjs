@@ -52,10 +52,10 @@ function followGroup(onFileEnd) {
   };
 }
 
-/** tap's default timeout, in seconds. */
-const TIMEOUT = "1200";
-/** A file that ignores its timeout is killed after this many milliseconds. */
-const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
+/** tap's default timeout for a file, in seconds. */
+const TIMEOUT = { long: 3_600, other: 1_200 };
+/** A file that ignores its timeout is killed this many seconds later. */
+const GRACE = 300;
 
 /** Only root may raise a priority, so a child that is already lower stays there. */
 function lowerPriority(child, priority) {
@@ -65,10 +65,11 @@ function lowerPriority(child, priority) {
 /** Runs one file, or the selected files of a group. */
 async function runFile({ file, args }, flags, isYielding, onFileEnd) {
   const start = performance.now();
+  const seconds = file.includes("/long/") ? TIMEOUT.long : TIMEOUT.other;
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, TAP_TIMEOUT: TIMEOUT },
-    timeout: file.includes("/long/") ? HUNG_AFTER.long : HUNG_AFTER.other,
+    env: { ...process.env, TAP_TIMEOUT: String(seconds) },
+    timeout: 1_000 * (seconds + GRACE),
     killSignal: "SIGKILL",
   });
   // Otherwise a file that only computes would starve the hosts of a real-time test beside it.

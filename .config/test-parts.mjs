@@ -1,12 +1,18 @@
 /**
- * Divides the quick and slow files into parts, by the tools that they need. `.ci/run --part` installs
- * only those tools.
+ * Divides the test files into parts. The tools that a quick or slow file needs decide its part, and
+ * `.ci/run --part` installs only those. A long file's part is its folder.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { lanesOf } from "./test-schedule.mjs";
+import { tierOf, tiersFor } from "./test-tiers.mjs";
 
 export const PARTS = ["sim", "hosts", "servers", "docker"];
+
+export function longParts() {
+  const { files } = tiersFor({}).find(({ name }) => name === "long");
+  return [...new Set(files.map((file) => partOf(file.replace("suites/", ""))))];
+}
 
 const USES_DOCKER = /support\/(docker|browser)\.ts"/;
 /** Every test that can do without a tool reads this variable. */
@@ -24,6 +30,7 @@ function sourcesOf(file, sources = new Map()) {
 
 /** @param path of its source, below suites/ */
 export function partOf(path) {
+  if (tierOf(path) === "long") return path.split("/")[1];
   const text = [...sourcesOf(`suites/${path}`).values()].join("\n");
   const lanes = lanesOf(path);
   if (USES_DOCKER.test(text) || lanes.join() === "docker") return "docker";

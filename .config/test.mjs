@@ -2,7 +2,7 @@
  * Builds, then runs the tests. The last line is `N passed, N failed`. It counts assertions, plus one
  * failure for a failed build or a run without assertions. The line before it names what did not run.
  * The quick and the slow tier run costly tests at their small size (suites/support/size.ts).
- * Usage: node .config/test.mjs [--slow [--part <name>]...] [--package] [--long] | file ...
+ * Usage: node .config/test.mjs [--slow] [--long] [--part <name>]... [--package] | file ...
  */
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { refuseWindows } from "./refuse-windows.mjs";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
-import { PARTS, partOf } from "./test-parts.mjs";
+import { longParts, PARTS, partOf } from "./test-parts.mjs";
 import { tiersFor } from "./test-tiers.mjs";
 
 refuseWindows("npm test");
@@ -19,7 +19,7 @@ const RAW_TAP = ".tap/last-run.tap";
 
 /** These skip on a starved machine, so nothing runs beside them. */
 const isTimed = (file) =>
-  /\/e2e\/(failover\/recovery-time|stacks\/cells)\.|\/long\/same-plans\./.test(file);
+  /\/e2e\/(failover\/recovery-time|stacks\/cells)\.|\/long\/scenarios\/same-plans\./.test(file);
 
 function readArguments() {
   const flag = { type: "boolean" };
@@ -33,7 +33,7 @@ function readArguments() {
     return parseArgs({ options, allowPositionals: true });
   } catch {
     console.error(
-      "usage: npm test -- [--slow [--part <name>]...] [--package] [--long] | <file>...",
+      "usage: npm test -- [--slow] [--long] [--part <name>]... [--package] | <file>...",
     );
     return process.exit(2);
   }
@@ -42,8 +42,10 @@ function readArguments() {
 const { values, positionals: named } = readArguments();
 
 const { part: parts, ...flags } = values;
-if (parts !== undefined && !(flags.slow && parts.every((part) => PARTS.includes(part)))) {
-  console.error(`--part needs --slow, and one of ${PARTS.join(", ")}`);
+const knownParts = [...(flags.slow ? PARTS : []), ...(flags.long ? longParts() : [])];
+if (parts?.some((part) => !knownParts.includes(part))) {
+  console.error(`--part needs --slow, and one of ${PARTS.join(", ")};`);
+  console.error(`or --long, and one of ${longParts().join(", ")}`);
   process.exit(2);
 }
 
@@ -69,7 +71,7 @@ const secondsByPart = new Map();
 function onFileEnd({ path, isGood, took }) {
   const seconds = took / 1_000;
   console.log(`${isGood ? "" : "not "}ok - suites/${path} (${seconds.toFixed(1)} s)`);
-  if (!flags.slow) return;
+  if (!flags.slow && !flags.long) return;
   const part = partOf(path);
   secondsByPart.set(part, (secondsByPart.get(part) ?? 0) + seconds);
 }
@@ -138,7 +140,7 @@ const filesOf = (...names) =>
 const isInParts = (file) => parts?.includes(partOf(file.replace("suites/", ""))) ?? true;
 
 async function runAll(run) {
-  const files = [...named, ...filesOf("quick", "slow").filter(isInParts), ...filesOf("long")];
+  const files = [...named, ...filesOf("quick", "slow", "long").filter(isInParts)];
   for (const file of files.filter(isTimed)) await run([file]);
   await run(files.filter((file) => !isTimed(file)));
   // Packing may rebuild dist/, so no other test may run beside it.

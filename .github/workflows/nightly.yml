@@ -13,11 +13,26 @@ permissions:
 jobs:
   long:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        part: [nightly, applications, part sim, part hosts, part servers, part docker]
+        part:
+          - adapters
+          - campaigns
+          - clusters
+          - combinations
+          - images
+          - limits
+          - scenarios
+          - simulated
+          - stacks
+          - mutants
+          - applications
+          - sim
+          - hosts
+          - servers
+          - docker
     env:
       FAULTLINE_TEST_SIZE: full
     # .ci/run needs root on Debian 12. It starts a Docker engine, whose data in /tmp cannot be on
@@ -31,12 +46,12 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 20 }
       - run: apt-get update -qq && apt-get install -y -qq bzip2
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
       # Ubuntu's kernel refuses user namespaces to a process without capabilities, as some tests are.
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-      - run: .ci/nest-cgroups && .ci/run --${{ matrix.part }}
+      - run: .ci/nest-cgroups && .ci/run --part ${{ matrix.part }}
       - if: ${{ failure() }}
         uses: actions/upload-artifact@v6
         with:

@@ -54,7 +54,7 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 20 }
       - run: apt-get update -qq && apt-get install -y -qq bzip2
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
       # Ubuntu's kernel refuses user namespaces to a process without capabilities, as some tests are.

@@ -8,6 +8,7 @@ import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import t from "tap";
+import { parse } from "yaml";
 
 interface Job {
   readonly lanes: readonly string[];
@@ -24,6 +25,14 @@ const { lanesOf, runScheduled } = (await import(
     run: (job: Job) => Promise<void>,
     cores: number,
   ) => Promise<void>;
+};
+
+const { longParts, PARTS, partOf } = (await import(
+  pathToFileURL(".config/test-parts.mjs").href
+)) as {
+  longParts: () => readonly string[];
+  PARTS: readonly string[];
+  partOf: (path: string) => string;
 };
 
 /**
@@ -83,10 +92,6 @@ await t.test("as many files compute as there are cores", async (t) => {
 });
 
 await t.test("a file is in the part that has its tools, and CI runs every part", async (t) => {
-  const { PARTS, partOf } = (await import(pathToFileURL(".config/test-parts.mjs").href)) as {
-    PARTS: readonly string[];
-    partOf: (path: string) => string;
-  };
   t.equal(partOf("failover/level2.test.ts"), "sim");
   t.equal(partOf("e2e/scenarios.test.ts"), "hosts");
   t.equal(partOf("e2e/ssh/runs.test.ts"), "servers");
@@ -96,3 +101,15 @@ await t.test("a file is in the part that has its tools, and CI runs every part",
   t.match(readFileSync(".ci/run", "utf8"), `(${all.join(" ")})`);
   t.match(readFileSync(".github/workflows/test.yml", "utf8"), `[${all.join(", ")}]`);
 });
+
+await t.test(
+  "every long file is in a part's folder, and the nightly workflow runs each",
+  async (t) => {
+    const { jobs } = parse(readFileSync(".github/workflows/nightly.yml", "utf8")) as {
+      jobs: { long: { strategy: { matrix: { part: readonly string[] } } } };
+    };
+    const expected = [...longParts(), "mutants", "applications", ...PARTS];
+    t.same(jobs.long.strategy.matrix.part.toSorted(), expected.toSorted());
+    t.equal(new Set(expected).size, expected.length, "no two parts share a name");
+  },
+);

@@ -6,7 +6,7 @@ import { parseDocument } from "yaml";
  * Copies a built-in scenario without its downtime limit, and returns the copy's path. That limit
  * needs an idle machine: one stall during the fault fails it, and other test files run beside this
  * one. The simulator enforces it. Two files bound real downtime instead, alone and over many faults:
- * e2e/failover/recovery-time.test.ts in CI, and long/same-plans.test.ts nightly.
+ * e2e/failover/recovery-time.test.ts in CI, and long/scenarios/same-plans.test.ts nightly.
  */
 export function untimedCopy(scenario: string, folder: string): string {
   const document = parseDocument(readFileSync(`chaos/scenarios/${scenario}.yaml`, "utf8"));

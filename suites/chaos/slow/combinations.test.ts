@@ -1,6 +1,6 @@
 /**
  * Every combination is refused before it starts, or reaches a result. This file has the declared
- * refusals and bed `sim`; long/combinations.test.ts has the real beds.
+ * refusals and bed `sim`; long/combinations/combinations.test.ts has the real beds.
  */
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";

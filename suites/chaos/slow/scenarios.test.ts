@@ -1,5 +1,5 @@
 /**
- * Every built-in scenario passes in the simulator. suites/long/beds.test.ts runs scenarios both
+ * Every built-in scenario passes in the simulator. suites/long/scenarios/beds.test.ts runs scenarios both
  * simulated and on real processes.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** A Linux VM at Level 3 on real hosts. More in long/checkpoints.test.ts and long/debian.test.ts. */
+/** A Linux VM at Level 3 on real hosts. More in long/images. */
 import { join } from "node:path";
 import t from "tap";
 import { waitFor } from "../../support/command.ts";

@@ -1,4 +1,4 @@
-/** A Linux VM on the mirrored disk of real hosts, under QEMU. More in long/image.test.ts. */
+/** A Linux VM on the mirrored disk of real hosts, under QEMU. More in long/images. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

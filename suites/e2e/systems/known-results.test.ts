@@ -1,6 +1,6 @@
 /**
  * Each adapter (etcd, Redis Sentinel, PostgreSQL) reproduces one well-known behaviour of its real
- * server. The others are in suites/long/systems.test.ts.
+ * server. The others are in suites/long/adapters/systems.test.ts.
  */
 import t from "tap";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";

@@ -1,0 +1,93 @@
+/**
+ * The simulator agrees with real processes: the same fault plans give the same verdicts and
+ * downtimes, within the model's error (docs/internals/simulator.md, "Agreement with real
+ * processes"). Two plans of each of ten scenarios run in both test beds, `sim` and `local`.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import t from "tap";
+import * as v from "valibot";
+import { loadScenario } from "../../../chaos/plan/catalogue.ts";
+import type { BedName } from "../../../chaos/plan/choices.ts";
+import { planRun } from "../../../chaos/plan/plan.ts";
+import { watchMachine } from "../../../harness/support/machine.ts";
+import { wasStarved } from "../../../harness/support/starvation.ts";
+import { untimedCopy } from "../../support/untimed.ts";
+
+const SCENARIOS = [
+  ...["level2/kill-active", "level2/kill-standby", "level2/hang-active", "level2/hang-standby"],
+  ...["level2/blackhole-active", "level2/blackhole-alink", "level2/kill-quorum"],
+  ...["level2/switch-over", "power/both-at-once", "resync/blank-disk"],
+];
+const SEEDS = [1, 2];
+/**
+ * Bounds on the difference in downtime between `local` and `sim`, in milliseconds: for the median
+ * and for each plan (docs/internals/simulator.md).
+ */
+const MODEL_ERROR = { median: 60, each: 300 } as const;
+const FIGURES_MIN = 10;
+
+const BIN = join(process.cwd(), "harness/cli/bin.js");
+const out = mkdtempSync(join(tmpdir(), "faultline-same-"));
+t.teardown(() => rmSync(out, { recursive: true, force: true }));
+t.setTimeout(900_000);
+
+const VERDICT = v.object({
+  verdict: v.string(),
+  checks: v.array(v.object({ name: v.string(), verdict: v.string(), why: v.string() })),
+  recovery: v.array(v.object({ interruptionMs: v.nullable(v.number()) })),
+});
+
+async function run(name: string, seed: number, bed: BedName) {
+  const { NODE_OPTIONS: _hooks, ...env } = process.env;
+  const file = untimedCopy(name, out);
+  const args = ["run", file, "--seed", String(seed), "--bed", bed, "--workload", "short"];
+  const { stdout, stderr } = await execa(process.execPath, [BIN, ...args, "--json", "--out", out], {
+    ...{ env, extendEnv: false, reject: false, stdin: "ignore", timeout: 120_000 },
+  });
+  if (stdout === "") throw new Error(`${args.join(" ")} said nothing: ${stderr.slice(-500)}`);
+  const { verdict, checks, recovery } = v.parse(VERDICT, JSON.parse(stdout));
+  const bad = checks.filter((check) => check.verdict !== "pass");
+  return {
+    verdict,
+    said: bad.map((check) => `${check.name}: ${check.why}`).join("; "),
+    interruption: recovery[0]?.interruptionMs ?? null,
+  };
+}
+
+const stepsOf = (name: string, seed: number, bed: BedName) =>
+  planRun(loadScenario(name), { seed, bed, workload: "short" }).steps;
+
+/** The differences in milliseconds, for the plans that were timed in both beds. */
+const errors: number[] = [];
+const watch = watchMachine();
+
+await t.test("twenty plans come to the same verdict in both beds", async (t) => {
+  for (const name of SCENARIOS) {
+    for (const seed of SEEDS) {
+      t.same(stepsOf(name, seed, "local"), stepsOf(name, seed, "sim"), `${name} ${seed}: one plan`);
+      const sim = await run(name, seed, "sim");
+      const local = await run(name, seed, "local");
+      const said = `local: ${local.said}; sim: ${sim.said}`;
+      t.equal(local.verdict, sim.verdict, `${name} ${seed}: one verdict (${said})`);
+      t.comment(`${name} ${seed}: sim ${sim.interruption} ms, local ${local.interruption} ms`);
+      if (local.interruption === null || sim.interruption === null) continue;
+      errors.push(local.interruption - sim.interruption);
+    }
+  }
+});
+
+// A host that waits for a CPU stalls, which the simulator models only as a fault. The skip fails the
+// nightly run, and names the machine as the cause.
+const skip = (await wasStarved(watch.stop())) ?? false;
+await t.test("the downtimes agree within the model's error", { skip }, (t) => {
+  errors.sort((left, right) => left - right);
+  const median = errors[Math.floor(errors.length / 2)] ?? Number.NaN;
+  const worst = Math.max(...errors.map(Math.abs));
+  t.ok(errors.length >= FIGURES_MIN, `${errors.length} spans were measured in both beds`);
+  t.ok(Math.abs(median) <= MODEL_ERROR.median, `median error ${median} ms`);
+  t.ok(worst <= MODEL_ERROR.each, `worst error ${worst} ms`);
+  t.end();
+});
