@@ -11,7 +11,11 @@ import { connectRpc } from "../../harness/bed/compose/rpc.ts";
 import { pause } from "../../harness/bed/process/deadline.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import { invariant } from "../../node/core/invariant.ts";
-import { type PointJob, type PointResult, runPoint } from "../experiments/limits/run-point.ts";
+import {
+  type PointJob,
+  type PointResult,
+  runPoint,
+} from "../experiments/limits/measurement/run-point.ts";
 import { bedStarter } from "../run/beds.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
 import { runScenario } from "../run/run.ts";

@@ -21,7 +21,7 @@ import { ms } from "../../../reports/trace/recorded.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
-import { POINT_REPLAY } from "../../experiments/limits/failed-point.ts";
+import { POINT_REPLAY } from "../../experiments/limits/measurement/failed-point.ts";
 import {
   type ExactReplay,
   type FileDifference,

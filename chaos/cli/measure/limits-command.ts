@@ -22,11 +22,7 @@ import { answerAt } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
-import { assumptionsOf } from "../../experiments/limits/assumptions.ts";
-import { basisOf, withStatedBase } from "../../experiments/limits/basis.ts";
 import { findingsOf } from "../../experiments/limits/decision/findings.ts";
-import { pointReplay } from "../../experiments/limits/failed-point.ts";
-import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
 import {
   documentOf,
   loadSweep,
@@ -34,7 +30,18 @@ import {
   saveSweep,
   writeReports,
 } from "../../experiments/limits/folder.ts";
-import { withLink } from "../../experiments/limits/ping/link.ts";
+import type { WorkloadChoice } from "../../experiments/limits/load/workload.ts";
+import { pointReplay } from "../../experiments/limits/measurement/failed-point.ts";
+import { assumptionsOf } from "../../experiments/limits/question/assumptions.ts";
+import { basisOf, withStatedBase } from "../../experiments/limits/question/basis.ts";
+import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/question/flags.ts";
+import { withLink } from "../../experiments/limits/question/ping/link.ts";
+import type { Settings } from "../../experiments/limits/question/settings.ts";
+import {
+  objectivesOf,
+  requireMeasured,
+  settingsOf,
+} from "../../experiments/limits/question/settings.ts";
 import {
   describeSites,
   requireSiteQuestion,
@@ -42,9 +49,6 @@ import {
   withSites,
 } from "../../experiments/limits/real-sites.ts";
 import { runSweep } from "../../experiments/limits/run-sweep.ts";
-import type { Settings } from "../../experiments/limits/settings.ts";
-import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
-import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { bedWith } from "../../plan/real-sites.ts";
 import { planOf, workloadOfSuite } from "../../run/suite/options.ts";

@@ -1,4 +1,5 @@
 /** Runs one point of a sweep on the right bed, within its time, and tidies its folder. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -8,10 +9,10 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { type Measurement, type Sweep, subjectOf } from "../../../reports/limits/sweep.ts";
 import { startSession } from "../../run/compose/session.ts";
-import type { Method } from "./experiment.ts";
-import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
-import type { Settings } from "./settings.ts";
-import type { Context } from "./testbed.ts";
+import { type PointJob, type PointResult, runPoint } from "./measurement/run-point.ts";
+import type { Context } from "./measurement/testbed.ts";
+import type { Method } from "./question/method.ts";
+import type { Settings } from "./question/settings.ts";
 import type { TimeLimit } from "./time-limit.ts";
 
 export interface SweepRun extends Context {

@@ -10,13 +10,13 @@ import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { nearestFolder } from "../../../harness/support/nearest-folder.ts";
 import { geographyOf } from "../../plan/real-sites.ts";
-import { POINT_REPLAY, questionWords } from "./failed-point.ts";
-import { AXES, badFlag, flagOf, LINK_FLAGS, type SweepFlags } from "./flags.ts";
-import { distributionOf } from "./ping/distribution.ts";
-import { flagsOf } from "./ping/link.ts";
-import type { Settings } from "./settings.ts";
+import { POINT_REPLAY, questionWords } from "./measurement/failed-point.ts";
+import type { Context } from "./measurement/testbed.ts";
+import { AXES, badFlag, flagOf, LINK_FLAGS, type SweepFlags } from "./question/flags.ts";
+import { distributionOf } from "./question/ping/distribution.ts";
+import { flagsOf } from "./question/ping/link.ts";
+import type { Settings } from "./question/settings.ts";
 import { factsOf } from "./site-facts.ts";
-import type { Context } from "./testbed.ts";
 
 const EXAMPLE = '--ssh b=ops@ams1,third=ops@par1 --request "12 writes"';
 /** These describe a link or a disk, which are real here. */

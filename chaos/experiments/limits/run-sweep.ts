@@ -9,11 +9,11 @@ import { unmetRequirement } from "./decision/decision.ts";
 import { deciding } from "./decision/latency-parts.ts";
 import { isOnCurve, meets } from "./decision/limit.ts";
 import { objectivesOfStretch } from "./decision/link-decision.ts";
-import type { Method } from "./experiment.ts";
 import { saveSweep } from "./folder.ts";
-import { withNativeDefaults } from "./native-defaults.ts";
+import { resyncSpecOf } from "./measurement/resync-trial.ts";
 import { type Job, PointRunner, type SweepRun } from "./point-runner.ts";
-import { resyncSpecOf } from "./resync-trial.ts";
+import type { Method } from "./question/method.ts";
+import { withNativeDefaults } from "./question/native-defaults.ts";
 import { nextRtt } from "./search.ts";
 import { TimeLimit } from "./time-limit.ts";
 

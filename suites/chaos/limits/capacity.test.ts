@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision/decision.ts";
-import { runPoint } from "../../../chaos/experiments/limits/run-point.ts";
-import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
+import { runPoint } from "../../../chaos/experiments/limits/measurement/run-point.ts";
+import { settingsOf } from "../../../chaos/experiments/limits/question/settings.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { commandHere } from "../cli/here.ts";

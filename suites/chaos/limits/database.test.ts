@@ -1,6 +1,6 @@
 /** Compares the answers of `faultline limits` for an ordinary database with arithmetic. */
 import t from "tap";
-import { parseRequest } from "../../../chaos/experiments/limits/request-shape.ts";
+import { parseRequest } from "../../../chaos/experiments/limits/load/request-shape.ts";
 import { ask } from "./support.ts";
 
 const isNear = (value: number | null | undefined, expected: number): boolean =>

@@ -7,7 +7,7 @@ import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { pointReplay } from "../../../chaos/experiments/limits/failed-point.ts";
+import { pointReplay } from "../../../chaos/experiments/limits/measurement/failed-point.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { FAULTLINE } from "../../../harness/support/command-line.ts";
 import { MUTATIONS } from "../../tools/mutants/mutations.ts";

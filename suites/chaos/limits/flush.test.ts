@@ -3,7 +3,7 @@
  * pg_test_fsync. The samples were written for this test.
  */
 import t from "tap";
-import { flushTimesOf, summaryOf } from "../../../chaos/experiments/limits/flush/flush.ts";
+import { flushTimesOf, summaryOf } from "../../../chaos/experiments/limits/question/flush/flush.ts";
 
 const TEXT = `flush: (groupid=0, jobs=1): err= 0: pid=7
   write: IOPS=400, BW=900KiB/s (920kB/s)(22.0MiB/25000msec); 0 zone resets

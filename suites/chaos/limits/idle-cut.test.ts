@@ -13,7 +13,7 @@ const PINGS = Array.from({ length: 60 }, (_, index) => index + 1)
   .map((number) => `64 bytes from 192.0.2.1: icmp_seq=${number} ttl=60 time=2.00 ms\n`);
 
 await t.test("a replayed cut that stops nothing is marked, and a real one is not", async (t) => {
-  const file = "chaos/experiments/limits/outage-trial.ts";
+  const file = "chaos/experiments/limits/measurement/outage-trial.ts";
   const edits = [{ file, find: 'await rig.cut(links, "jam", "both")', replace: "rig.now()" }];
   const mutant = plant(ROOT, { name: "the cut does nothing", rule: "", edits });
   t.teardown(() => rmSync(mutant, { recursive: true, force: true }));

@@ -3,9 +3,9 @@
  * stretch (the sustained period with the most delay and loss) separately, and replays its outages.
  */
 import t from "tap";
-import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
-import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
-import { timelineOf } from "../../../chaos/experiments/limits/ping/timeline.ts";
+import { withLink } from "../../../chaos/experiments/limits/question/ping/link.ts";
+import { parsePing } from "../../../chaos/experiments/limits/question/ping/output.ts";
+import { timelineOf } from "../../../chaos/experiments/limits/question/ping/timeline.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { ask, pingFile } from "./support.ts";
 

@@ -1,6 +1,6 @@
 /** Tests that flags take units as tools print them, and never guess what a separator means. */
 import t from "tap";
-import { read, readBandwidth } from "../../../chaos/experiments/limits/flags.ts";
+import { read, readBandwidth } from "../../../chaos/experiments/limits/question/flags.ts";
 import { ambiguityIn } from "../../../harness/support/input/separators.ts";
 import { commandHere } from "../cli/here.ts";
 

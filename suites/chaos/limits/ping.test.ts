@@ -4,12 +4,12 @@
  */
 
 import t from "tap";
-import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
-import { adviceForOutage } from "../../../chaos/experiments/limits/ping/advice.ts";
-import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
-import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
-import { readMtr } from "../../../chaos/experiments/limits/ping/mtr.ts";
-import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
+import { adviceForOutage } from "../../../chaos/experiments/limits/decision/outage-advice.ts";
+import { impairmentOf } from "../../../chaos/experiments/limits/question/flags.ts";
+import { distributionOf } from "../../../chaos/experiments/limits/question/ping/distribution.ts";
+import { withLink } from "../../../chaos/experiments/limits/question/ping/link.ts";
+import { readMtr } from "../../../chaos/experiments/limits/question/ping/mtr.ts";
+import { parsePing } from "../../../chaos/experiments/limits/question/ping/output.ts";
 import { parseSites } from "../../../chaos/plan/sites.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.

@@ -4,8 +4,8 @@
  */
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { read } from "../../../chaos/experiments/limits/flags.ts";
-import { parseRequest } from "../../../chaos/experiments/limits/request-shape.ts";
+import { parseRequest } from "../../../chaos/experiments/limits/load/request-shape.ts";
+import { read } from "../../../chaos/experiments/limits/question/flags.ts";
 import { inShell } from "../cli/here.ts";
 import { ask } from "./support.ts";
 

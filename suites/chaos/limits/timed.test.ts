@@ -1,11 +1,11 @@
 /** Tests how `faultline limits` times its requests and counts its lost writes. */
 import t from "tap";
-import { requestsOf } from "../../../chaos/experiments/limits/latency.ts";
-import { Load } from "../../../chaos/experiments/limits/load.ts";
-import { totalLost } from "../../../chaos/experiments/limits/point-checks.ts";
-import { planOfPoint } from "../../../chaos/experiments/limits/run-point.ts";
-import { simulatedTestbed } from "../../../chaos/experiments/limits/testbed.ts";
-import { TimedRequests } from "../../../chaos/experiments/limits/timed.ts";
+import { Load } from "../../../chaos/experiments/limits/measurement/clients.ts";
+import { requestsOf } from "../../../chaos/experiments/limits/measurement/latency.ts";
+import { totalLost } from "../../../chaos/experiments/limits/measurement/point-checks.ts";
+import { planOfPoint } from "../../../chaos/experiments/limits/measurement/run-point.ts";
+import { simulatedTestbed } from "../../../chaos/experiments/limits/measurement/testbed.ts";
+import { TimedRequests } from "../../../chaos/experiments/limits/measurement/timed.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 
 await t.test("a client's idle time delays its next operation, and is no latency", async (t) => {

@@ -1,6 +1,6 @@
 /** `faultline limits --failure-timeout` sets the timeout option of etcd, Redis or PostgreSQL. */
 import t from "tap";
-import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
+import { settingsOf } from "../../../chaos/experiments/limits/question/settings.ts";
 
 const flags = { km: "365", failureTimeout: "1.5s" };
 

@@ -8,9 +8,9 @@
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision/decision.ts";
 import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
-import { nextLook } from "../../../chaos/experiments/limits/looks.ts";
+import { nextLook } from "../../../chaos/experiments/limits/measurement/looks.ts";
+import { objectivesOf } from "../../../chaos/experiments/limits/question/settings.ts";
 import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
-import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";

@@ -2,7 +2,7 @@
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision/decision.ts";
 import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
-import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
+import { objectivesOf } from "../../../chaos/experiments/limits/question/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import type { Basis, Measurement } from "../../../reports/limits/sweep.ts";

@@ -12,9 +12,9 @@ import {
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import type { Basis, LinkHistory, Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
-import { adviceForOutage } from "../ping/advice.ts";
 import { decide, ofRequirement, REQUIREMENTS, undecided } from "./decision.ts";
 import { figureOf } from "./estimate.ts";
+import { adviceForOutage } from "./outage-advice.ts";
 
 /**
  * The objectives that apply during the worst stretch. A stretch lasts minutes, so it changes

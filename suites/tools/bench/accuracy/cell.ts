@@ -4,10 +4,10 @@
  * Usage: unshare --net --mount node cell.js <Cell as JSON> <built packet-link.c> <empty folder>
  */
 import { join } from "node:path";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
-import { resyncSpecOf } from "../../../../chaos/experiments/limits/resync-trial.ts";
-import { runPoint } from "../../../../chaos/experiments/limits/run-point.ts";
-import { settingsOf } from "../../../../chaos/experiments/limits/settings.ts";
+import { resyncSpecOf } from "../../../../chaos/experiments/limits/measurement/resync-trial.ts";
+import { runPoint } from "../../../../chaos/experiments/limits/measurement/run-point.ts";
+import type { SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { settingsOf } from "../../../../chaos/experiments/limits/question/settings.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
 import { prepareNamespaces, startPacketLink } from "./packet-link.ts";
 

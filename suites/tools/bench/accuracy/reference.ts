@@ -2,15 +2,22 @@
  * Times requests on one real cluster whose link changes, as the reference for a prediction of
  * `faultline limits`. The clients talk to the guest or system itself, and nothing is estimated.
  */
-import { impaired } from "../../../../chaos/experiments/limits/conditions.ts";
-import { countFailovers } from "../../../../chaos/experiments/limits/failovers.ts";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
-import { requestsOf } from "../../../../chaos/experiments/limits/latency.ts";
-import { Load } from "../../../../chaos/experiments/limits/load.ts";
-import { loadOptionsOf, planOfPoint } from "../../../../chaos/experiments/limits/run-point.ts";
-import { settingsOf } from "../../../../chaos/experiments/limits/settings.ts";
-import { type Context, startTestbed } from "../../../../chaos/experiments/limits/testbed.ts";
-import { TimedRequests } from "../../../../chaos/experiments/limits/timed.ts";
+
+import { Load } from "../../../../chaos/experiments/limits/measurement/clients.ts";
+import { impaired } from "../../../../chaos/experiments/limits/measurement/conditions.ts";
+import { countFailovers } from "../../../../chaos/experiments/limits/measurement/failovers.ts";
+import { requestsOf } from "../../../../chaos/experiments/limits/measurement/latency.ts";
+import {
+  loadOptionsOf,
+  planOfPoint,
+} from "../../../../chaos/experiments/limits/measurement/run-point.ts";
+import {
+  type Context,
+  startTestbed,
+} from "../../../../chaos/experiments/limits/measurement/testbed.ts";
+import { TimedRequests } from "../../../../chaos/experiments/limits/measurement/timed.ts";
+import type { SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { settingsOf } from "../../../../chaos/experiments/limits/question/settings.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";

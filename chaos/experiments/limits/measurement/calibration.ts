@@ -1,0 +1,286 @@
+/**
+ * Takes the two measurements that separate distance from the machine's own time: the count of a
+ * request's round trips, and its latency without distance.
+ */
+
+import { median } from "simple-statistics";
+import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
+import { usesRealSites } from "../../../../harness/record/beds.ts";
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
+import { siteOf } from "../../../../harness/rig/sites.ts";
+import type { Timed } from "../../../../reports/limits/objective.ts";
+import {
+  type Count,
+  FAILED_REQUEST_MS,
+  type Measurement,
+} from "../../../../reports/limits/sweep.ts";
+import { samplesToBound } from "../decision/confidence.ts";
+import { samplesNeeded } from "../decision/samples.ts";
+import { offeredBy } from "../load/workload.ts";
+import { Backlogged } from "./clients.ts";
+import { linksBetweenSites } from "./conditions.ts";
+import type { Experiment } from "./experiment.ts";
+import { countFailovers } from "./failovers.ts";
+import { singlesOf } from "./latency.ts";
+import { untilRedundant } from "./site-loss.ts";
+import { TimedRequests } from "./timed.ts";
+import type { RequestSource } from "./workload-requests.ts";
+
+/** The round trip that a count adds first. It outlasts a local flush, which could hide a trip. */
+const NEAR_MS = 10;
+/**
+ * How much longer the far link is. The step dwarfs a machine's noise, and stays within the failure
+ * timeout. A slow request may have hundreds of round trips, and would time out with the usual step.
+ */
+const STEP = { usualMs: 40, slowMs: 10, slowFromMs: 500 } as const;
+/**
+ * The links take turns, so that a change in the machine's speed affects both alike. A turn of slow
+ * requests ends after `ms`, with at least `fewest`.
+ */
+const TURNS = { count: 4, near: 24, far: 16, fewest: 4, ms: 1_250 } as const;
+/** Occasional extra round trips are looked for down to this percentile, unless `--samples` is given. */
+const EXTRA_TRIPS_PERCENTILE = 99;
+const REFERENCE = { fewest: 100, openLoopSeconds: 1, shareOfTime: 1 / 3 } as const;
+
+/** A machine wakes no slower after a longer wait than this. */
+const IDLE_MAX_MS = 10;
+
+/**
+ * How long a client waits after each operation, to time a machine without distance as it runs with
+ * it. A processor that idles for a round trip wakes slowly and with cold caches. A tight loop hides
+ * that time.
+ */
+export function idleMsAt(rttMs: number): number {
+  return Math.min(rttMs, IDLE_MAX_MS);
+}
+
+/** One client makes fixed operations on a clean, emulated link. */
+export function isPlain({ impairment, rate, workload, bed }: Experiment): boolean {
+  const { latencyMs, jitterMs, rateKBps, lossPercent = 0, spikes = [] } = impairment ?? NO_DELAY;
+  const isClean = latencyMs + jitterMs + rateKBps + lossPercent + spikes.length === 0;
+  return isClean && rate === undefined && workload === undefined && !usesRealSites(bed.rig.bed);
+}
+
+/** The kinds that the answer is about. Simulated time is cheap, so there `--from` gets all. */
+function kindsOf({
+  objectives = [],
+  request,
+  workload,
+  batch,
+  bed,
+  session,
+}: Experiment): readonly Timed[] {
+  if (batch !== undefined) return ["write", "read"];
+  const named = objectives.flatMap(({ metric }): Timed[] => {
+    if ("percentile" in metric) return [metric.kind];
+    return metric.kind === "throughput" ? ["write"] : [];
+  });
+  const main = (request ?? workload) === undefined ? "write" : "request";
+  const hasAll = !bed.isRealTime && offeredBy(session.plan.topology).includes("write");
+  return [...new Set<Timed>([main, ...named, ...(hasAll ? (["write", "read"] as const) : [])])];
+}
+
+/** Whether this cluster's own time is taken out of its samples, which takes more of them. */
+function isBaseReplaced({ basis }: Experiment): boolean {
+  return (
+    basis?.source === "calculated" || (basis?.source === "measured" && basis.stated !== undefined)
+  );
+}
+
+/** Undefined if the requests fail on the far link, or the cluster twice loses its redundancy. */
+export async function countRoundTrips(
+  experiment: Experiment,
+  requests: RequestSource | null,
+): Promise<Measurement["counts"]> {
+  const { bed, session, request } = experiment;
+  const kinds = new Set(
+    kindsOf(experiment).flatMap((kind) =>
+      kind === "request" ? (request?.operations ?? kind) : kind,
+    ),
+  );
+  experiment.onStep?.("counting round trips");
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    const began = bed.rig.now();
+    const counts: Measurement["counts"] = {};
+    for (const kind of kinds)
+      counts[kind] = await countKind(experiment, sourceOf(experiment, kind, requests));
+    const hasFailures = Object.values(counts).some(
+      ({ farMs }) => median(farMs) >= FAILED_REQUEST_MS,
+    );
+    if (hasFailures) return undefined;
+    if (countFailovers(bed.rig, began) === 0) return counts;
+    await untilRedundant(session, "a false failover");
+  }
+  return undefined;
+}
+
+async function countKind(experiment: Experiment, source: Source): Promise<Count> {
+  const {
+    bed,
+    session,
+    samples,
+    isAdaptive,
+    objectives = [],
+    samplingEndsAt = Infinity,
+  } = experiment;
+  const rttMs = 2 * session.plan.topology.linkDelayMs;
+  const percentiles = objectives.map(({ metric }) =>
+    "percentile" in metric ? metric.percentile : 0,
+  );
+  const highest = Math.min(EXTRA_TRIPS_PERCENTILE, Math.max(0, ...percentiles));
+  const forTail = isAdaptive === true ? samplesToBound(highest / 100) : samples;
+  const hasTail = isPlain(experiment) && isBaseReplaced(experiment);
+  const farCount = Math.max(TURNS.far, hasTail ? Math.ceil(forTail / TURNS.count) : 0);
+  // `--samples` must be able to narrow the noise on the near link too.
+  const nearCount =
+    isAdaptive === true ? TURNS.near : 2 * Math.ceil(Math.max(TURNS.near, farCount) / 2);
+  const timeAt = (addedMs: number, count: number): Promise<number[]> => {
+    const endsAt = hasTail ? Infinity : bed.rig.now() + 1_000 * TURNS.ms;
+    const isOver = (taken: number): boolean =>
+      taken >= TURNS.fewest && (bed.rig.now() > endsAt || Date.now() > samplingEndsAt);
+    return withAddedRtt(experiment, addedMs, () => time(experiment, source, { count, isOver }));
+  };
+  const nearMs = await timeAt(NEAR_MS, nearCount / 2);
+  const stepMs = Math.min(...nearMs) < STEP.slowFromMs ? STEP.usualMs : STEP.slowMs;
+  const farMs: number[] = [];
+  // The simulator's speed does not change, so fixed operations need one turn there.
+  const turns = bed.isRealTime || experiment.workload !== undefined ? TURNS.count : 1;
+  for (let turn = 1; turn <= turns; turn += 1) {
+    farMs.push(...(await timeAt(NEAR_MS + stepMs, farCount)));
+    nearMs.push(...(await timeAt(NEAR_MS, turn === turns ? nearCount / 2 : nearCount)));
+  }
+  return { nearRttMs: rttMs + NEAR_MS, farRttMs: rttMs + NEAR_MS + stepMs, nearMs, farMs };
+}
+
+/** Undefined where the estimate does not need it, and on real sites, which cannot be moved. */
+export async function timeWithoutDistance(
+  experiment: Experiment,
+  requests: RequestSource | null,
+  onSaturated: () => void,
+): Promise<Measurement["withoutDistance"]> {
+  const { bed, basis, objectives = [], request, samplingEndsAt = Infinity } = experiment;
+  const isNeeded = basis?.source === "simulated" ? !bed.isRealTime : !isPlain(experiment);
+  if (!isNeeded || usesRealSites(bed.rig.bed)) return undefined;
+  experiment.onStep?.("timing the load without distance");
+  const endsAt = Date.now() + REFERENCE.shareOfTime * (samplingEndsAt - Date.now());
+  const rttMs = 2 * experiment.session.plan.topology.linkDelayMs;
+  // Where this machine is the hardware in question, its slow waking is a cost of the distance.
+  const idleMs = bed.isRealTime && isBaseReplaced(experiment) ? idleMsAt(rttMs) : 0;
+  const timeAll = async (): Promise<Measurement["withoutDistance"]> => {
+    const all: Measurement["withoutDistance"] = {};
+    for (const kind of kindsOf(experiment)) {
+      const rate = requests === null || kind === "request" ? experiment.rate : undefined;
+      const wanted = objectives.map(({ metric }) => {
+        if (metric.kind !== kind) return 0;
+        return isBaseReplaced(experiment) ? experiment.samples : 2 * samplesNeeded(metric);
+      });
+      const count = Math.ceil(
+        Math.max(REFERENCE.fewest, REFERENCE.openLoopSeconds * (rate ?? 0), ...wanted),
+      );
+      const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
+      const ms = await time(experiment, sourceOf(experiment, kind, requests), {
+        count,
+        rate,
+        idleMs,
+        isOver: () => Date.now() > endsAt,
+        onSaturated,
+      });
+      all[kind] = ms.map((latency) => Number((latency + ownMs).toFixed(3)));
+    }
+    return all;
+  };
+  return inOnePlace(experiment, timeAll);
+}
+
+/** Takes the distance out of the emulated links during the work. */
+export async function inOnePlace<Result>(
+  experiment: Experiment,
+  work: () => Promise<Result>,
+  rateKBps = 0,
+): Promise<Result> {
+  const { real } = experiment.bed.rig;
+  const spec = experiment.session.plan.topology;
+  if (real === undefined) return withAddedRtt(experiment, -2 * spec.linkDelayMs, work, rateKBps);
+  await real.move({ ...spec, linkDelayMs: 0 });
+  try {
+    return await withAddedRtt(experiment, 0, work, rateKBps);
+  } finally {
+    await real.move(spec);
+  }
+}
+
+type Source = Pick<RequestSource, "seat" | "next">;
+
+function sourceOf(experiment: Experiment, kind: Timed, requests: RequestSource | null): Source {
+  return kind === "request" && requests !== null
+    ? requests
+    : singlesOf(experiment, kind === "read" ? "read" : "write");
+}
+
+interface Run {
+  readonly count: number;
+  readonly rate?: number | undefined;
+  readonly idleMs?: number;
+  readonly isOver: (taken: number) => boolean;
+  readonly onSaturated?: () => void;
+}
+
+async function time(
+  { bed, session }: Experiment,
+  source: Source,
+  { count, rate, idleMs, isOver, onSaturated }: Run,
+): Promise<number[]> {
+  const timed: TimedRequests = new TimedRequests(bed.rig, {
+    ...source,
+    rate,
+    idleMs,
+    seed: session.plan.seed,
+    isOver: () => isOver(timed.endedInOrder),
+  });
+  try {
+    await timed.runTo(count);
+    await timed.finish();
+  } catch (error: unknown) {
+    if (!(error instanceof Backlogged)) throw error;
+    onSaturated?.();
+  } finally {
+    timed.close();
+  }
+  return timed.latencies
+    .slice(0, Math.min(count, timed.endedInOrder))
+    .map((ms) => Number(ms.toFixed(3)));
+}
+
+/** Lengthens every link that grows with the distance. A third site's do, unless it has its own. */
+async function withAddedRtt<Result>(
+  { bed: { rig }, session, impairment }: Experiment,
+  addedMs: number,
+  work: () => Promise<Result>,
+  rateKBps = 0,
+): Promise<Result> {
+  const { topology } = rig;
+  const toThird = topology.links.filter(
+    ({ dialler, listener }) => siteOf(dialler, topology) !== siteOf(listener, topology),
+  );
+  const moving = session.plan.topology.quorumRtt === undefined ? toThird.map(({ id }) => id) : [];
+  const links = [...new Set([...linksBetweenSites(rig), ...moving])];
+  await rig.delay(
+    links,
+    {
+      ...NO_DELAY,
+      latencyMs: addedMs / 2,
+      rateKBps: Math.ceil(rateKBps * PAYLOAD_SHARE),
+      hasHandshake: impairment?.hasHandshake,
+    },
+    "both",
+  );
+  try {
+    // Bytes that left on a longer link would hold up the first requests.
+    await rig.until(
+      rig.now() + 1_000 * Math.ceil(session.plan.topology.linkDelayMs + STEP.usualMs),
+    );
+    return await work();
+  } finally {
+    await rig.undelay(links);
+  }
+}

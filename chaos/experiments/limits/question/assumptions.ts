@@ -1,0 +1,63 @@
+/**
+ * Lists the inputs that a `faultline limits` answer depends on, such as the write size and the
+ * flush time. Each is marked as given by the user or as a default. The reports print the list.
+ */
+import { hasCapability } from "../../../../harness/systems/registry.ts";
+import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
+import { traitsOf } from "../../../../harness/workload/traits.ts";
+import type { Assumption } from "../../../../reports/limits/sweep.ts";
+import { describeTime } from "../../../../reports/limits/units.ts";
+import { DEFAULT_HARDWARE } from "./default-hardware.ts";
+import { flagOf, type SweepFlags } from "./flags.ts";
+import type { Settings } from "./settings.ts";
+
+/** @param flags as typed, without the values that a ping file supplies */
+export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption[] {
+  const { method, system, description, timeoutMs } = settings;
+  const of = (name: string, flag: keyof SweepFlags, usual: string, unit = ""): Assumption => {
+    const given = flags[flag] as string | number | readonly string[] | undefined;
+    const typed = given === undefined ? undefined : [given].flat().join(", ");
+    const isBare = /^[\d.]+$/.test(typed ?? "");
+    const value = typed === undefined ? usual : typed + (isBare ? unit : "");
+    return { name, value, flag: flagOf(flag), isDefault: typed === undefined };
+  };
+  const ofLink = (flag: "jitter" | "loss", unit: string): Assumption =>
+    flags.ping === undefined || flags[flag] !== undefined
+      ? of(flag, flag, "none", unit)
+      : { name: flag, value: `as in ${flags.ping}`, flag: flagOf(flag), isDefault: false };
+  const isPair = hasCapability(system, "pair");
+  const isMeasured = method.basis?.source === "measured";
+  const ownDisk = isMeasured ? "this machine's disk" : describeTime(DEFAULT_HARDWARE.flushMs);
+  const flush = of("flush", "flush", ownDisk);
+  if (!flush.isDefault && isMeasured) flush.value += ", or this machine's if it is slower";
+  if (flush.isDefault && flags.baseLatency !== undefined)
+    flush.value +=
+      method.isDatabase === true
+        ? " in a resync, and at most that of --base-latency"
+        : " in a resync; otherwise part of --base-latency";
+  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and queue"}`;
+  const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
+  const { routeFactor, given } = description;
+  return [
+    ...(method.isDatabase === true
+      ? [of("application", "guest", "an ordinary database with one log")]
+      : []),
+    of("time without distance", "baseLatency", isMeasured ? "as measured" : processing),
+    of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),
+    of("rate", "rate", "one client, without pauses", " a second"),
+    ...(hasOwnValues ? [] : [of("write size", "valueBytes", `${VALUE_BYTES} bytes`, " bytes")]),
+    of("bandwidth", "bandwidth", "unlimited"),
+    ...(given === "distance" ? [of("route factor", "routeFactor", String(routeFactor))] : []),
+    ofLink("jitter", " ms"),
+    ofLink("loss", " %"),
+    ...(isPair
+      ? [
+          flush,
+          of("data size", "dataSize", "not given"),
+          of("failure timeout", "failureTimeout", describeTime(timeoutMs), " ms"),
+          of("guest's start-up", "bootMs", "none", " ms"),
+        ]
+      : [{ name: "flush", value: ownDisk, isDefault: true }]),
+    of("objectives", "objective", method.objectives.map(({ text }) => text).join(", ")),
+  ];
+}

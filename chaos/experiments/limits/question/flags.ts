@@ -1,0 +1,229 @@
+/**
+ * Parses the values of the flags of `faultline limits`: distances, times, rates and sizes with
+ * their units. A bad value throws a `UsageError` with a correct example.
+ */
+import {
+  KM_PER_MILE,
+  parseMiles,
+  ROUTE_FACTOR,
+  rttOfMiles,
+} from "../../../../harness/record/fibre.ts";
+import type { LinkDelay } from "../../../../harness/rig/rig.ts";
+import { readDuration, readDurationWithUnit } from "../../../../harness/support/input/duration.ts";
+import { readPerSecond } from "../../../../harness/support/input/per-second.ts";
+import { UsageError } from "../../../../harness/support/usage-error.ts";
+
+/** The alternative flags for the distance, which is the x axis of a sweep. */
+export const AXES = ["distance", "miles", "km", "rtt"] as const;
+export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
+export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
+
+type Units = Readonly<Record<string, number>>;
+/** Reads a number with its unit. Null for an unknown unit. */
+type Reader = (text: string) => number | null;
+
+const MS: Reader = readDuration;
+const TIME_WITH_UNIT: Reader = (text) => (text === "0" ? 0 : readDurationWithUnit(text));
+const MILES: Reader = (text) => (/[a-z]/i.test(text) ? parseMiles(text) : readDuration(text));
+const KM: Reader = (text) => {
+  const length = MILES(text);
+  if (length === null || !/[a-z]/i.test(text)) return length;
+  return Number((length * KM_PER_MILE).toPrecision(14));
+};
+const BANDWIDTH = /^(\d*\.?\d+)\s*(?:([kmgt])(i)?)?(bits?|bytes?|b)(ps|\/s(?:ec(?:ond)?)?)?$/i;
+/** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
+const BYTES: Reader = (text) => {
+  const [, amount, prefix = "", binary] =
+    /^(\d*\.?\d+) ?(?:([kmgtp])(i)?(?:B|bytes?)?|B|bytes?)$/i.exec(text) ?? [];
+  // `Mb` may mean megabits.
+  if (amount === undefined || /[MGTP]b$/.test(text)) return null;
+  const power = prefix === "" ? 0 : 1 + "kmgtp".indexOf(prefix.toLowerCase());
+  return Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power);
+};
+/**
+ * A bare number is accepted, because `--value-bytes` names its unit. `faultline run` does the same.
+ */
+const VALUE_BYTES: Reader = (text) => (/^\d+$/.test(text) ? Number(text) : BYTES(text));
+/** Digits with a comma, a space, an apostrophe or a second point among them. */
+export const SEPARATED: RegExp = /^\s*\d+(?:\.\d+\.|(?:\.\d+)?[,\s'’_])\d/;
+export const SEPARATOR_RULE = "takes a decimal point, and no separator of thousands";
+const POINTS_MAX = 40;
+const SPIKES_MAX = 12;
+const SPIKE_EXAMPLE = '--jitter "1ms, 0.5% from 60ms to 80ms"';
+
+interface Quantity {
+  readonly example: string;
+  readonly min?: number;
+  readonly max: number;
+  /** The unit of `min` and `max`. */
+  readonly unit?: string;
+  /** The accepted units with their factors, or a parser. If absent, the value is a whole number. */
+  readonly units?: Units | Reader;
+}
+
+const QUANTITIES = {
+  distance: { example: "0..600mi", max: 32_000, unit: "mi", units: parseMiles },
+  miles: { example: "0..600", max: 32_000, units: MILES },
+  km: { example: "0,100,250", max: 52_000, units: KM },
+  rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
+  points: { example: "7", min: 2, max: POINTS_MAX },
+  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
+  level: { example: "2,3", min: 2, max: 3 },
+  samples: { example: "2000", min: 20, max: 200_000 },
+  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: readPerSecond },
+  bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
+  baseLatency: { example: "4ms", max: 1e9, unit: "ms", units: TIME_WITH_UNIT },
+  jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
+  loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
+  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: readBandwidth },
+  // A shorter value could not be unique. The default guest stores at most 32 KiB.
+  valueBytes: { example: "8KiB", min: 16, max: 32_768, unit: " bytes", units: VALUE_BYTES },
+  dataSize: { example: "2TB", min: 1, max: 1e18, unit: " bytes", units: BYTES },
+} as const satisfies Record<string, Quantity>;
+
+type Flag = keyof typeof QUANTITIES;
+
+/** The flags as the user typed them, before parsing. */
+export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
+  readonly system?: string | undefined;
+  readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly guest?: string | undefined;
+  readonly request?: string;
+  readonly workload?: string | undefined;
+  readonly workloadOption?: Readonly<Record<string, string>> | undefined;
+  readonly ping?: string;
+  readonly ssh?: string | undefined;
+  readonly flush?: readonly string[] | undefined;
+  /** In milliseconds. */
+  readonly timeLimit?: number | undefined;
+  readonly withDr?: boolean;
+  readonly objective?: readonly string[] | undefined;
+};
+
+/** The distances or round trips as typed, under whichever flag. */
+export function rangeOf(flags: SweepFlags): string | undefined {
+  return AXES.map((name) => flags[name]).find((text) => text !== undefined);
+}
+
+/** The round trips to measure, in milliseconds and ascending, from a list or range of distances. */
+export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
+  const [axis = "distance", second] = AXES.filter((name) => flags[name] !== undefined);
+  const example = `--${axis} ${QUANTITIES[axis].example}`;
+  if (second !== undefined) throw badFlag(`give only one of --${axis} and --${second}`, example);
+  const text = flags[axis] ?? QUANTITIES.distance.example;
+  if (hasThousandsComma(text, QUANTITIES[axis].max)) {
+    const advice = 'write 1200 for one number, or "1, 200" for two points';
+    throw badFlag(`--${axis} ${text} is ambiguous: ${advice}`, example);
+  }
+  if (text.includes("...")) {
+    throw badFlag(`--${axis} ${text} is ambiguous: a range has two dots`, example);
+  }
+  const points = read("points", flags.points ?? "2");
+  const values = withTrailingUnit(text, ",").flatMap((item) => {
+    const [from = 0, to, extra] = withTrailingUnit(item, "..").map((end) => read(axis, end));
+    if (to === undefined) return from;
+    if (to <= from || extra !== undefined) {
+      throw badFlag(`--${axis} ${item}: a range is <nearest>..<farthest>`, example);
+    }
+    return Array.from(
+      { length: points },
+      (_, index) => from + ((to - from) * index) / (points - 1),
+    );
+  });
+  const perMile = rttOfMiles(1, routeFactor);
+  const factor = { distance: perMile, miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
+  const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
+  if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
+  throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);
+}
+
+/** Whether a comma may group the digits of one number, as in `1,000`, `1,200` or `0..12,500`. */
+function hasThousandsComma(text: string, max: number): boolean {
+  if (/\d,0\d\d|^\s*[1-9],\d{3}\D*$/.test(text)) return true;
+  const inRanges = text.match(/(?<=\.\.)[1-9]\d?,\d{3}(?!\d)|(?<![\d.])[1-9]\d?,\d{3}(?=\.\.)/g);
+  return (inRanges ?? []).some((number) => Number(number.replace(",", "")) <= Math.max(max, 9_999));
+}
+
+/** Splits the text. If only the last part has a unit, it applies to all of them. */
+function withTrailingUnit(text: string, separator: string): readonly string[] {
+  const parts = text.split(separator).map((part) => part.trim());
+  const unit = /[a-zµμ]*$/i.exec(parts.at(-1) ?? "")?.[0] ?? "";
+  if (parts.slice(0, -1).some((part) => /[a-z]/i.test(part))) return parts;
+  return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
+}
+
+/** The link's jitter, packet loss and bandwidth limit. Null if the flags ask for none of them. */
+export function impairmentOf(flags: SweepFlags): LinkDelay | null {
+  const terms = (flags.jitter ?? "0")
+    .split(/,\s+/)
+    .map((term) => term.split(/\s+(?:up to|from|to)\s+/));
+  const [[jitter = "0"] = [], second] = terms.filter(({ length }) => length === 1);
+  if (second !== undefined || terms.length > SPIKES_MAX || terms.some(({ length }) => length > 3))
+    throw badFlag("--jitter takes one time, and then spikes", SPIKE_EXAMPLE);
+  const spikes = terms.flatMap(([share = "", ...ends]) => {
+    const [maxMs, minMs = 0] = ends.map((end) => read("bootMs", end, "jitter")).reverse();
+    if (maxMs === undefined) return [];
+    if (minMs > maxMs) throw badFlag("a spike ends before it begins", SPIKE_EXAMPLE);
+    return { percent: read("loss", share, "jitter"), minMs, maxMs };
+  });
+  const jitterMs = read("jitter", jitter);
+  const lossPercent = read("loss", flags.loss ?? "0");
+  const rate = flags.bandwidth === undefined ? 0 : read("bandwidth", flags.bandwidth);
+  if (jitterMs + lossPercent + rate + spikes.length === 0) return null;
+  const link = { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };
+  return jitterMs === 0 ? link : { ...link, isPerPacket: true };
+}
+
+/**
+ * Parses one value and checks its range.
+ * @param name the entry of `QUANTITIES` that gives the units and the range
+ * @param flag the flag to name in an error
+ */
+export function read(name: Flag, text: string, flag = name): number {
+  const { example } = QUANTITIES[flag];
+  const { min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
+  const refuse = (why: string): UsageError =>
+    badFlag(`${flagOf(flag)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(flag)} ${example}`);
+  const value = typeof units === "function" ? units(text.trim()) : readIn(units ?? { "": 1 }, text);
+  if (value === null) {
+    if (SEPARATED.test(text)) throw refuse(SEPARATOR_RULE);
+    if (/^\s*\d*\.?\d+\s*$/.test(text)) throw refuse("needs a unit");
+    throw refuse(/^\s*\.?\d/.test(text) ? "has an unknown unit" : "must be a number of 0 or more");
+  }
+  if (value >= min && value <= max && (units !== undefined || Number.isInteger(value)))
+    return value;
+  throw refuse(
+    `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
+  );
+}
+
+/**
+ * In kilobytes per second: `100Mbit`, `861 Mbits/sec`, `25MB/s`, `112 MiB/s`. Null without a unit
+ * that tells bits from bytes.
+ */
+export function readBandwidth(text: string): number | null {
+  const [, amount, prefix, binary, unit = "", per = ""] = BANDWIDTH.exec(text.trim()) ?? [];
+  const isBytes = /byte/i.test(unit) || (unit === "B" && per !== "PS");
+  const isSize = per === "" && !/bit/i.test(unit);
+  // People type `mb/s` for either.
+  if (amount === undefined || isSize || /[mgt]b\//.test(text)) return null;
+  const power = prefix === undefined ? 0 : 1 + "kmgt".indexOf(prefix.toLowerCase());
+  // iperf's `MBytes/sec` are binary.
+  const base = binary !== undefined || unit + per === "Bytes/sec" ? 1_024 : 1_000;
+  return (Number(amount) * base ** power) / (isBytes ? 1_000 : 8_000);
+}
+
+function readIn(units: Units, text: string): number | null {
+  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
+  const factors = new Map(Object.entries(units));
+  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
+  return factor === undefined ? null : Number(amount) * factor;
+}
+
+export function flagOf(name: string): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+export function badFlag(message: string, example: string): UsageError {
+  return new UsageError(message, `Example: faultline limits ${example}`);
+}
