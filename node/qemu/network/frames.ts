@@ -16,7 +16,9 @@ export const SEGMENT_BYTES = 1_460;
 export const ETHERNET_BYTES = 14;
 const IP_BYTES = 20;
 const TCP_BYTES = 20;
-const SEGMENT_SIZE_OPTION = Buffer.from([2, 4, SEGMENT_BYTES >> 8, SEGMENT_BYTES & 0xff]);
+export const NO_DATA = new Uint8Array(0);
+const OPTION = { end: 0, pad: 1, segmentSize: 2 } as const;
+const SEGMENT_SIZE_OPTION_BYTES = 4;
 const DO_NOT_FRAGMENT = 0x4000;
 const FRAGMENT_BITS = 0x3fff;
 
@@ -35,7 +37,27 @@ export interface Segment {
   readonly acknowledged: number;
   readonly flags: number;
   readonly window: number;
+  /** The MSS option of a SYN: the most data that its sender takes in one segment. */
+  readonly segmentBytes?: number | undefined;
   readonly data: Uint8Array;
+}
+
+export function has({ flags }: Segment, anyOf: number): boolean {
+  return (flags & anyOf) !== 0;
+}
+
+/** The reset for a segment that belongs to no connection (RFC 9293, 3.5.2). */
+export function refusalOf(segment: Segment): Segment {
+  const length = segment.data.length + (has(segment, FLAG.syn | FLAG.fin) ? 1 : 0);
+  return {
+    sourcePort: segment.destinationPort,
+    destinationPort: segment.sourcePort,
+    sequence: has(segment, FLAG.ack) ? segment.acknowledged : 0,
+    acknowledged: (segment.sequence + length) >>> 0,
+    flags: has(segment, FLAG.ack) ? FLAG.reset : FLAG.reset | FLAG.ack,
+    window: 0,
+    data: NO_DATA,
+  };
 }
 
 /** The Internet checksum (RFC 1071). It is 0 over bytes that hold their own. */
@@ -88,8 +110,7 @@ export function parsePacket(frame: Buffer): Packet | null {
 }
 
 export function encodeSegment(segment: Segment): Buffer {
-  const options = (segment.flags & FLAG.syn) === 0 ? [] : [SEGMENT_SIZE_OPTION];
-  const body = Buffer.concat([Buffer.alloc(TCP_BYTES), ...options, segment.data]);
+  const body = Buffer.concat([Buffer.alloc(TCP_BYTES), encodeOptions(segment), segment.data]);
   body.writeUInt16BE(segment.sourcePort, 0);
   body.writeUInt16BE(segment.destinationPort, 2);
   body.writeUInt32BE(segment.sequence >>> 0, 4);
@@ -113,6 +134,24 @@ export function parseSegment(body: Buffer): Segment | null {
     acknowledged: body.readUInt32BE(8),
     flags: body.readUInt8(13),
     window: body.readUInt16BE(14),
+    segmentBytes: segmentSizeIn(body.subarray(TCP_BYTES, headBytes)),
     data: body.subarray(headBytes),
   };
+}
+
+function encodeOptions({ segmentBytes: size }: Segment): Uint8Array {
+  if (size === undefined) return NO_DATA;
+  return Uint8Array.of(OPTION.segmentSize, SEGMENT_SIZE_OPTION_BYTES, size >> 8, size & 0xff);
+}
+
+function segmentSizeIn(options: Buffer): number | undefined {
+  for (let at = 0; at + SEGMENT_SIZE_OPTION_BYTES <= options.length; ) {
+    const kind = options.readUInt8(at);
+    const length = kind === OPTION.pad ? 1 : options.readUInt8(at + 1);
+    if (kind === OPTION.end || length === 0) break;
+    if (kind === OPTION.segmentSize && length === SEGMENT_SIZE_OPTION_BYTES)
+      return options.readUInt16BE(at + 2);
+    at += length;
+  }
+  return undefined;
 }

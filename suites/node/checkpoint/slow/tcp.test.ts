@@ -6,6 +6,7 @@ import {
   consume,
   openedStream,
 } from "../../../../node/checkpoint/client-stream.ts";
+import { UNREAD_BYTES_MAX } from "../../../../node/qemu/network/connection.ts";
 import {
   encodePacket,
   encodeSegment,
@@ -16,7 +17,7 @@ import {
   type Segment,
 } from "../../../../node/qemu/network/frames.ts";
 import { receiveFrame } from "../../../../node/qemu/network/station.ts";
-import { Tcp, type TcpState, UNREAD_BYTES_MAX } from "../../../../node/qemu/network/tcp.ts";
+import { Tcp, type TcpState } from "../../../../node/qemu/network/tcp.ts";
 
 const PORT = 6_379;
 /** The guest's sequence numbers wrap early in each connection. */
