@@ -91,6 +91,15 @@ module.exports = {
       to: { dependencyTypes: OUTSIDE, pathNot: "^(node:)?(zlib|crypto)$" },
     },
     {
+      name: "shared-drivers-need-no-io",
+      comment: "The simulator runs them in virtual time.",
+      severity: "error",
+      from: { path: "^node/(checkpoint/|native/(native-client|pool-vm|site-))" },
+      to: {
+        path: "^(node/(io|qemu)/|node/native/native-machine|(node:)?(fs|net|child_process|timers))",
+      },
+    },
+    {
       name: "no-cycles",
       severity: "error",
       from: {},

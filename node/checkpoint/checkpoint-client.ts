@@ -1,32 +1,52 @@
 /**
  * Runs a checkpointed VM image behind the `MachineClient` interface. The machine that the host's
- * core sees is a replica (node/checkpoint), which needs no thread. On the active host, QEMU runs
- * ahead of it. On the standby, a QEMU waits so that a takeover need not start one.
+ * core sees is a replica (node/checkpoint), which needs no thread. On the active host, an emulator
+ * runs ahead of it: QEMU on a real host, and a stand-in on a simulated one.
  */
 
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
-import type { BootBlock, Entry } from "../core/machine/entry.ts";
+import type { BootBlock, Entry, MachineSpec, VolumeShape } from "../core/machine/entry.ts";
 import { CHECKPOINT_TRAITS } from "../core/machine/traits.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
-import type {
-  MachineClient,
-  MachineClientOptions,
-  ObservedHost,
-} from "../io/shared/machine/machine-client.ts";
 import type { HostVolumes } from "../native/host-volumes.ts";
-import type { CheckpointedFile } from "../ports/process-file.ts";
-import type { Report } from "../qemu/meter.ts";
-import { QemuProcess } from "../qemu/qemu-process.ts";
-import { Runner } from "../qemu/runner.ts";
-import { pagesFor } from "../qemu/saved-state.ts";
-import { Feeder, type FeederOptions } from "./feeder.ts";
+import type { StoredVolume } from "../native/volume.ts";
+import type {
+  MachineCallbacks,
+  MachineClient,
+  ObservedHost,
+  Snapshots,
+  Timers,
+} from "../ports/machine-client.ts";
+import { type Emulator, Feeder } from "./feeder.ts";
 import type { Checkpoint } from "./pieces.ts";
 import { Replica } from "./replica.ts";
 
-interface Options extends Omit<MachineClientOptions, "wasm">, Pick<FeederOptions, "inject"> {
+export interface EmulatorBoot {
+  readonly vmBoot: VmBoot;
+  readonly replica: Replica;
+  readonly shape: VolumeShape;
+  readonly stored: StoredVolume;
+  readonly offer: (checkpoint: Checkpoint) => void;
+  readonly fail: (why: string) => void;
+}
+
+export interface Emulators {
+  /** The size of the replica's memory. */
+  readonly pages: number;
+  /** Starts an emulator from the replica's present state. */
+  start(boot: EmulatorBoot): Emulator;
+  /** A spare is an emulator that waits on the standby. Only one that starts slowly has spares. */
+  readonly needsSpare?: boolean;
+  keepSpare?(): void;
+  dropSpare?(): void;
+}
+
+interface Options extends MachineCallbacks {
+  readonly spec: Pick<MachineSpec, "volumes" | "isEachSummed">;
   readonly openVolume: HostVolumes["open"];
-  readonly report: Report;
+  readonly emulators: Emulators;
+  readonly timers: Timers;
 }
 
 interface Running {
@@ -43,21 +63,23 @@ export class CheckpointClient implements MachineClient {
   /** A run ends within its call. */
   readonly isIdle = true;
   readonly flip = (): boolean => false;
-  readonly #file: CheckpointedFile;
+  readonly snapshots: Snapshots = this;
   readonly #options: Options;
   #running: Running | null = null;
-  #spare: QemuProcess | null = null;
-  #bootTimer: NodeJS.Timeout | undefined;
+  #cancelBoot: (() => void) | undefined;
   #isHeld = false;
 
-  constructor(file: CheckpointedFile, options: Options) {
-    this.#file = file;
+  constructor(options: Options) {
     this.#options = options;
+  }
+
+  get isPaused(): boolean {
+    return this.#running !== null && this.#running.paused !== null;
   }
 
   start(vmBoot: VmBoot, _blocks: readonly BootBlock[], delay: Milliseconds): void {
     this.#replace(vmBoot);
-    this.#bootTimer = setTimeout(() => this.#options.ready(vmBoot), delay);
+    this.#cancelBoot = this.#options.timers.after(delay, () => this.#options.ready(vmBoot));
   }
 
   restore(vmBoot: VmBoot, parts: readonly Uint8Array[]): void {
@@ -86,8 +108,8 @@ export class CheckpointClient implements MachineClient {
     this.#running.feeder.isHeld = this.#isHeld;
     this.#running.feeder.observe(host, now);
     // Starting a process blocks this one briefly, so the frames of this step are sent first.
-    if (this.#spare === null && host.lockstep?.role === "standby")
-      setImmediate(() => this.#keepSpare(host));
+    if (this.#options.emulators.needsSpare === true && host.lockstep?.role === "standby")
+      this.#options.timers.defer(() => this.#keepSpare(host));
   }
 
   setHeld(isHeld: boolean): void {
@@ -114,11 +136,10 @@ export class CheckpointClient implements MachineClient {
   }
 
   stop(): void {
-    clearTimeout(this.#bootTimer);
+    this.#cancelBoot?.();
     this.#running?.feeder.stop();
     this.#running = null;
-    this.#spare?.kill();
-    this.#spare = null;
+    this.#options.emulators.dropSpare?.();
   }
 
   close(): void {
@@ -134,45 +155,34 @@ export class CheckpointClient implements MachineClient {
 
   #replace(vmBoot: VmBoot, parts?: readonly Uint8Array[]): Replica {
     this.stop();
-    const { spec, inject } = this.#options;
-    const pages = pagesFor(this.#file.checkpoints.memoryBytes);
-    const replica = new Replica({ ...spec, pages }, parts);
+    const { spec, inject, emulators, timers } = this.#options;
+    const replica = new Replica({ ...spec, pages: emulators.pages }, parts);
     const feeder = new Feeder(replica, {
-      startEmulator: (offer) => this.#startRunner(vmBoot, replica, offer),
+      startEmulator: (offer) => this.#startEmulator(vmBoot, replica, offer),
       inject,
-      defer: (act) => setImmediate(act),
+      defer: timers.defer,
     });
     this.#running = { vmBoot, replica, feeder, paused: null };
     return replica;
   }
 
-  #startRunner(vmBoot: VmBoot, replica: Replica, offer: (checkpoint: Checkpoint) => void): Runner {
-    const { spec, openVolume, report } = this.#options;
+  #startEmulator(vmBoot: VmBoot, replica: Replica, offer: EmulatorBoot["offer"]): Emulator {
+    const { spec, openVolume, emulators } = this.#options;
     const [shape] = spec.volumes;
     invariant(shape !== undefined, "a VM has a volume");
-    return new Runner({
-      file: this.#file,
+    return emulators.start({
+      vmBoot,
       replica,
       shape,
       stored: openVolume(vmBoot, shape.id),
-      takeSpare: () => this.#takeSpare(),
       offer,
       fail: (why) => this.#fail(replica, why),
-      report,
     });
   }
 
   #keepSpare(host: ObservedHost): void {
     if (this.#running !== null && host.lockstep?.role === "standby")
-      this.#spare ??= new QemuProcess(this.#file, true);
-  }
-
-  #takeSpare(): QemuProcess {
-    const spare = this.#spare;
-    this.#spare = null;
-    if (spare?.isUnused === true) return spare;
-    spare?.kill();
-    return new QemuProcess(this.#file, true);
+      this.#options.emulators.keepSpare?.();
   }
 
   /** The host learns of a failure from its next run. */

@@ -8,36 +8,44 @@
  */
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
-import type { BootBlock, Entry } from "../core/machine/entry.ts";
+import type { BootBlock, Entry, MachineSpec } from "../core/machine/entry.ts";
 import type { HostView } from "../core/machine/host-view.ts";
 import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
-import type { MachineClient, MachineClientOptions } from "../io/shared/machine/machine-client.ts";
-import type { RouteLeases } from "../io/shared/machine/route-leases.ts";
-import type { NativeFile } from "../ports/process-file.ts";
+import type { MachineCallbacks, MachineClient, Timers } from "../ports/machine-client.ts";
 import type { HostVolumes } from "./host-volumes.ts";
-import { type NativeHost, NativeMachine } from "./native-machine.ts";
-import type { Program } from "./program.ts";
+import type { GuestProgram, Program, ProgramBoot } from "./program.ts";
 import { SiteMachine, type SiteOptions } from "./site-machine.ts";
 
-interface Options extends NativeHost, Pick<MachineClientOptions, "spec" | "ready" | "result"> {
+/** The way by which clients reach the program. */
+export interface Route {
+  /** Opens or renews it. The caller has checked that the host may serve at `now`. */
+  grant(host: HostView, now: Instant): void;
+  revoke(): void;
+}
+
+interface Options extends Pick<MachineCallbacks, "ready" | "result" | "inject"> {
+  readonly spec: Pick<MachineSpec, "volumes">;
   readonly openVolume: HostVolumes["open"];
   /** Set if the VM has a recovery site. */
   readonly siteChecksums?: SiteOptions["checksums"] | undefined;
-  readonly grantRoute: RouteLeases["grant"];
+  readonly route: Route;
+  readonly timers: Timers;
+  readonly createProgram: (boot: ProgramBoot) => GuestProgram;
 }
 
 interface Running {
   readonly vmBoot: VmBoot;
   readonly machine: Program;
-  readonly timer: NodeJS.Timeout;
+  readonly cancelDelay: () => void;
+  /**
+   * `delayed`: the modelled boot time is passing, and the host sends no runs.
+   * `queued`: an earlier program is still ending, and may hold the port.
+   */
+  phase: "delayed" | "queued" | "started";
   isPaused: boolean;
   /** A run that arrived during a pause. */
   waiting: readonly Entry[] | null;
-}
-
-function noSnapshots(): void {
-  invariant(false, "a native program never joins lockstep");
 }
 
 export class NativeClient implements MachineClient {
@@ -45,45 +53,59 @@ export class NativeClient implements MachineClient {
   /** A run ends within its call. */
   readonly isIdle = true;
   readonly traits = PROGRAM_TRAITS;
-  readonly freeze = noSnapshots;
-  readonly read = noSnapshots;
-  readonly restore = noSnapshots;
   readonly flip = (): boolean => false;
-  readonly #file: NativeFile;
   readonly #options: Options;
   #running: Running | null = null;
-  #stopped: Promise<unknown> = Promise.resolve();
+  /** Stopped programs whose processes still exist. */
+  #ending = 0;
   #isHeld = false;
 
-  constructor(file: NativeFile, options: Options) {
-    this.#file = file;
+  constructor(options: Options) {
     this.#options = options;
+  }
+
+  get isPaused(): boolean {
+    return this.#running?.isPaused === true;
   }
 
   start(vmBoot: VmBoot, _blocks: readonly BootBlock[], delay: Milliseconds): void {
     this.stop();
     const machine = this.#create(vmBoot);
-    const timer = setTimeout(() => {
+    const cancelDelay = this.#options.timers.after(delay, () => {
+      invariant(this.#running?.machine === machine, "a stop cancels the boot delay");
+      this.#running.phase = "queued";
       this.#options.ready(vmBoot);
-      // The previous program may still hold the port.
-      void this.#stopped.then(() => machine.start());
-    }, delay);
-    this.#running = { vmBoot, machine, timer, isPaused: false, waiting: null };
+      this.#startIfDue();
+    });
+    this.#running = {
+      vmBoot,
+      machine,
+      cancelDelay,
+      phase: "delayed",
+      isPaused: false,
+      waiting: null,
+    };
+  }
+
+  #startIfDue(): void {
+    if (this.#running?.phase !== "queued" || this.#ending > 0) return;
+    this.#running.phase = "started";
+    this.#running.machine.start();
   }
 
   #create(vmBoot: VmBoot): Program {
-    const options = this.#options;
-    const { spec, openVolume, siteChecksums: checksums } = options;
+    const { spec, openVolume, route, inject, createProgram, siteChecksums } = this.#options;
     const [shape] = spec.volumes;
     invariant(shape !== undefined, "a VM has a volume");
-    const createGuest = (): NativeMachine =>
-      new NativeMachine(this.#file, shape, openVolume(vmBoot, shape.id), options);
-    if (checksums === undefined) return createGuest();
+    const host = { wake: () => inject([{ kind: "tick" }]), revokeRoute: () => route.revoke() };
+    const createGuest = (): GuestProgram =>
+      createProgram({ ...host, vmBoot, shape, stored: openVolume(vmBoot, shape.id) });
+    if (siteChecksums === undefined) return createGuest();
     return new SiteMachine({
-      ...options,
+      ...host,
       guestBlocks: shape.blocks,
       openVolume: (volume) => openVolume(vmBoot, volume),
-      checksums,
+      checksums: siteChecksums,
       createGuest,
     });
   }
@@ -91,6 +113,7 @@ export class NativeClient implements MachineClient {
   run(vmBoot: VmBoot, entries: readonly Entry[]): void {
     const running = this.#running;
     if (running?.vmBoot.id !== vmBoot.id) return;
+    invariant(running.phase !== "delayed", "a machine runs only once it is ready");
     running.waiting = running.isPaused ? entries : null;
     if (!running.isPaused) this.#options.result(vmBoot, running.machine.run(entries));
   }
@@ -98,12 +121,12 @@ export class NativeClient implements MachineClient {
   observe(host: HostView, now: Instant): void {
     const running = this.#running;
     if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) {
-      this.#options.revokeRoute();
+      this.#options.route.revoke();
       return;
     }
     const mayRun = !running.isPaused && !this.#isHeld && host.mayAcceptInput(now);
-    if (mayRun && running.machine.isServing) this.#options.grantRoute(host, now);
-    else this.#options.revokeRoute();
+    if (mayRun && running.machine.isServing) this.#options.route.grant(host, now);
+    else this.#options.route.revoke();
     running.machine.settle(host.completed);
     running.machine.setFrozen(!mayRun);
   }
@@ -129,7 +152,7 @@ export class NativeClient implements MachineClient {
       return;
     }
     running.isPaused = true;
-    this.#options.revokeRoute();
+    this.#options.route.revoke();
     running.machine.setFrozen(true);
     // The host sees no requests, so it detects the hang by a run that does not return.
     running.machine.wake();
@@ -144,10 +167,15 @@ export class NativeClient implements MachineClient {
   }
 
   stop(): void {
-    if (this.#running === null) return;
-    clearTimeout(this.#running.timer);
-    this.#stopped = Promise.all([this.#stopped, this.#running.machine.stop()]);
+    const running = this.#running;
+    if (running === null) return;
     this.#running = null;
+    running.cancelDelay();
+    this.#ending += 1;
+    running.machine.stop(() => {
+      this.#ending -= 1;
+      this.#startIfDue();
+    });
   }
 
   close(): void {

@@ -62,7 +62,11 @@ export class NativeMachine implements Program {
   }
 
   /** Mounts the volume and starts the program, or boots the image. */
-  async start(): Promise<void> {
+  start(): void {
+    void this.#start();
+  }
+
+  async #start(): Promise<void> {
     const { name, listen } = this.#file;
     // These never resolve if the VM stops meanwhile, so they precede taking the port.
     const claimed = await new Promise<Claim>((resolve) =>
@@ -227,13 +231,13 @@ export class NativeMachine implements Program {
     this.wake();
   }
 
-  /** Resolves once the program's processes are gone, and its port is free. */
-  async stop(): Promise<void> {
+  /** Calls `done` once the program's processes are gone, and its port is free. */
+  stop(done: () => void): void {
     this.#ending.abort();
     this.#host.revokeRoute();
     clearTimeout(this.#timer);
     this.#sandbox?.cutPower();
-    await this.#sandbox?.ended;
+    void Promise.resolve(this.#sandbox?.ended).then(done);
   }
 
   #serve(): void {

@@ -1,10 +1,12 @@
-import type { Entry, MachineResult } from "../core/machine/entry.ts";
+import type { VmBoot } from "../core/identity.ts";
+import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
+import type { MirroredVolume, StoredVolume } from "./volume.ts";
 
 /** One boot of a native guest, as node/native/native-client.ts drives it. */
 export interface Program {
   /** It is ready for clients, and has not failed. */
   readonly isServing: boolean;
-  start(): Promise<void>;
+  start(): void;
   run(entries: readonly Entry[]): MachineResult;
   /** @param completed every write up to this number is complete */
   settle(completed: number): void;
@@ -15,8 +17,23 @@ export interface Program {
   flush(done: () => void): void;
   /** Kills it. The next run reports a trap. */
   fail(why: string): void;
-  /** Resolves once its processes are gone. */
-  stop(): Promise<void>;
+  /** Calls `done` once its processes are gone. */
+  stop(done: () => void): void;
+}
+
+/** The guest's own program, as opposed to the wrapper that adds a recovery site. */
+export interface GuestProgram extends Program {
+  readonly volume: MirroredVolume;
+}
+
+export interface ProgramBoot {
+  readonly vmBoot: VmBoot;
+  readonly shape: VolumeShape;
+  readonly stored: StoredVolume;
+  /** Asks the host to call `run`. */
+  readonly wake: () => void;
+  /** Cuts the clients off. */
+  readonly revokeRoute: () => void;
 }
 
 /** The parts of a result that stay empty, because clients bypass the host. */

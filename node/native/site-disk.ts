@@ -9,6 +9,7 @@ import { type CopyDevice, type CopyTask, DR_VOLUME, type Needed } from "../core/
 import { invariant } from "../core/invariant.ts";
 import type { GuestWrite } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../core/units.ts";
+import type { Routine } from "./routine.ts";
 import type { StoredVolume } from "./volume.ts";
 
 /** With this many writes, a task waits for the host to take them. */
@@ -19,8 +20,10 @@ const CACHE_BLOCKS = 640;
 interface Options {
   readonly guestBlocks: number;
   readonly openVolume: (volume: number) => StoredVolume;
-  /** Resolves once the host has called `take` again, and has room for more writes. */
-  readonly untilTaken: () => Promise<void>;
+  /** Ends once the host has called `take` again, and has room for more writes. */
+  readonly untilTaken: () => Routine;
+  /** A read has been answered. */
+  readonly advance: () => void;
 }
 
 export class SiteDisk implements CopyDevice {
@@ -34,6 +37,7 @@ export class SiteDisk implements CopyDevice {
   readonly #journal = new Map<Lba, Uint8Array>();
   /** Only for one turn, because the guest writes past this class. */
   readonly #guest = new Map<Lba, Uint8Array>();
+  #pendingReads = 0;
 
   constructor(options: Options) {
     this.guestBlocks = options.guestBlocks;
@@ -41,11 +45,11 @@ export class SiteDisk implements CopyDevice {
   }
 
   /** Only one task may run at a time. */
-  async perform<Result>(task: CopyTask<Result>): Promise<Result> {
+  *perform<Result>(task: CopyTask<Result>): Routine<Result> {
     for (;;) {
       const turn = task.next();
       if (turn.done === true) return turn.value;
-      await this.#load(turn.value);
+      yield* this.#load(turn.value);
     }
   }
 
@@ -71,7 +75,7 @@ export class SiteDisk implements CopyDevice {
     return this.#writes.splice(0).map((write) => ({ ...write, cause }));
   }
 
-  async #load({ volume, lbas }: Needed): Promise<void> {
+  *#load({ volume, lbas }: Needed): Routine {
     this.#evict();
     const missing: Lba[] = [];
     for (const lba of lbas) {
@@ -81,17 +85,21 @@ export class SiteDisk implements CopyDevice {
     }
     // A read reflects only the writes that the host has taken.
     const limit = missing.length > 0 ? 1 : WRITES_MAX;
-    if (this.#writes.length >= limit) await this.#options.untilTaken();
-    await Promise.all(runsOf(missing).map((run) => this.#read(volume, run)));
+    if (this.#writes.length >= limit) yield* this.#options.untilTaken();
+    for (const run of runsOf(missing)) this.#read(volume, run);
+    yield () => this.#pendingReads === 0;
   }
 
-  async #read(volume: number, { first, count }: Run): Promise<void> {
-    const stored = this.#options.openVolume(volume);
-    const bytes = await new Promise<Uint8Array>((resolve) => stored.read(first, count, resolve));
-    for (let index = 0; index < count; index += 1) {
-      const data = bytes.subarray(index * BLOCK_SIZE, (index + 1) * BLOCK_SIZE);
-      this.#keep(volume, first + index, data);
-    }
+  #read(volume: number, { first, count }: Run): void {
+    this.#pendingReads += 1;
+    this.#options.openVolume(volume).read(first, count, (bytes) => {
+      for (let index = 0; index < count; index += 1) {
+        const data = bytes.subarray(index * BLOCK_SIZE, (index + 1) * BLOCK_SIZE);
+        this.#keep(volume, first + index, data);
+      }
+      this.#pendingReads -= 1;
+      this.#options.advance();
+    });
   }
 
   #keep(volume: number, lba: Lba, data: Uint8Array): void {

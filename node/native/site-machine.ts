@@ -13,11 +13,13 @@ import {
   recoverInTurns,
   serveInTurns,
 } from "../core/dr/copy.ts";
+import { invariant } from "../core/invariant.ts";
 import type { Entry, GuestWrite, MachineResult } from "../core/machine/entry.ts";
 import { type Lba, ZERO_BLOCK_SUM } from "../core/units.ts";
-import { NO_TRAFFIC, type Program } from "./program.ts";
+import { type GuestProgram, NO_TRAFFIC, type Program } from "./program.ts";
+import { type Routine, RoutineRunner } from "./routine.ts";
 import { SiteDisk } from "./site-disk.ts";
-import type { MirroredVolume, StoredVolume } from "./volume.ts";
+import type { StoredVolume } from "./volume.ts";
 
 /**
  * The copy waits while this many of its writes are incomplete. The blocks of a longer queue outlive
@@ -25,14 +27,19 @@ import type { MirroredVolume, StoredVolume } from "./volume.ts";
  */
 const INCOMPLETE_MAX = 512;
 
-type Guest = Program & { readonly volume: MirroredVolume };
+/** Only the program writes while there is one, and otherwise only the copy. */
+type Phase =
+  /** `copy`: the site is a replica, or its role is being read or changed. */
+  | { readonly name: "copy" | "stopped"; readonly guest?: undefined }
+  /** `releasing`: clients are cut off, and the page cache is written back for a planned move. */
+  | { readonly name: "starting" | "active" | "releasing"; readonly guest: GuestProgram };
 
 export interface SiteOptions {
   readonly guestBlocks: number;
   readonly openVolume: (volume: number) => StoredVolume;
   /** Of the guest's volume. They reflect every complete write. */
   readonly checksums: () => ArrayLike<number>;
-  readonly createGuest: () => Guest;
+  readonly createGuest: () => GuestProgram;
   readonly wake: () => void;
   readonly revokeRoute: () => void;
 }
@@ -46,56 +53,67 @@ export class SiteMachine implements Program {
   readonly #incomplete = new Map<Lba, GuestWrite>();
   /** The guest's writes since the current `read` began (rule DR9). */
   #sinceRead: Map<Lba, Uint8Array> | null = null;
-  #waiting: { readonly isMet: () => boolean; readonly resume: () => void } | null = null;
-  #guest: Guest | null = null;
-  #guestEnded: Promise<void> = Promise.resolve();
+  #runner: RoutineRunner | null = null;
+  #phase: Phase = { name: "copy" };
+  /** What waits for the processes of the last program to end. Null once they are gone. */
+  #afterGuest: (() => void)[] | null = null;
   #completed = 0;
   /** Runs that have taken the copy's writes. */
   #runs = 0;
   #reportedFlushes = 0;
   #isBooting = true;
-  #isReleasing = false;
   #isFrozen = false;
   #isWoken = false;
   #failure: string | null = null;
 
   constructor(options: SiteOptions) {
     this.#options = options;
-    this.#disk = new SiteDisk({ ...options, untilTaken: () => this.#untilTaken() });
+    this.#disk = new SiteDisk({
+      ...options,
+      untilTaken: () => this.#untilTaken(),
+      advance: () => this.#runner?.advance(),
+    });
   }
 
   get isServing(): boolean {
-    return !this.#isReleasing && this.#guest?.isServing === true;
+    return this.#phase.name === "active" && this.#phase.guest.isServing;
   }
 
-  /** Never resolves: it serves requests until the host stops calling `run`. */
-  async start(): Promise<void> {
+  start(): void {
+    invariant(this.#runner === null && this.#phase.name === "copy", "a machine starts once");
+    this.#runner = new RoutineRunner(this.#serveRequests());
+    this.#runner.advance();
+  }
+
+  *#serveRequests(): Routine {
     const disk = this.#disk;
-    const { role } = await disk.perform(loadRecord(disk));
-    await (role === "active" ? this.#startGuest() : disk.perform(recoverInTurns(disk)));
+    const { role } = yield* disk.perform(loadRecord(disk));
+    yield* role === "active" ? this.#startGuest() : disk.perform(recoverInTurns(disk));
     this.#isBooting = false;
     for (;;) {
-      await this.#until(() => this.#requests.length > 0);
+      yield () => this.#requests.length > 0;
       for (const { i: entry, request } of this.#requests.splice(0)) {
-        const found = await this.#serve(request);
-        const record = await disk.perform(loadRecord(disk));
+        const found = yield* this.#serve(request);
+        const record = yield* disk.perform(loadRecord(disk));
         this.#reply({ entry, record, lastWrite: disk.written, ...found });
       }
     }
   }
 
+  /** Requests are served from the next `settle`, so the host gets this result before any read. */
   run(entries: readonly Entry[]): MachineResult {
     this.#isWoken = false;
     for (const entry of entries) if (entry.kind === "dr") this.#requests.push(entry);
-    const result = this.#guest?.run(entries) ?? this.#runCopy(entries.at(-1)?.i ?? 0);
-    if (this.#guest !== null) {
-      this.#disk.written = this.#guest.volume.written;
-      this.#disk.flushes = this.#guest.volume.flushes;
+    const { guest } = this.#phase;
+    const result = guest?.run(entries) ?? this.#runCopy(entries.at(-1)?.i ?? 0);
+    if (guest !== undefined) {
+      this.#disk.written = guest.volume.written;
+      this.#disk.flushes = guest.volume.flushes;
     }
+    invariant(result.flushes >= this.#reportedFlushes, "the copy and the program share one count");
     this.#reportedFlushes = result.flushes;
     for (const write of result.writes) this.#track(write);
     const replies = this.#isFrozen ? [] : this.#replies.splice(0);
-    this.#resumeIfDue();
     return { ...result, replies, isStarting: this.#isBooting };
   }
 
@@ -105,8 +123,8 @@ export class SiteMachine implements Program {
       if (number > completed) break;
       this.#incomplete.delete(lba);
     }
-    this.#guest?.settle(completed);
-    this.#resumeIfDue();
+    this.#phase.guest?.settle(completed);
+    this.#runner?.advance();
   }
 
   wake(): void {
@@ -118,24 +136,25 @@ export class SiteMachine implements Program {
   setFrozen(isFrozen: boolean): void {
     if (this.#isFrozen && !isFrozen) this.wake();
     this.#isFrozen = isFrozen;
-    this.#guest?.setFrozen(isFrozen);
+    this.#phase.guest?.setFrozen(isFrozen);
   }
 
   flush(done: () => void): void {
-    if (this.#guest === null) done();
-    else this.#guest.flush(done);
+    if (this.#phase.guest === undefined) done();
+    else this.#phase.guest.flush(done);
   }
 
   fail(why: string): void {
     this.#failure ??= why;
-    this.#guest?.fail(why);
+    this.#phase.guest?.fail(why);
     this.wake();
   }
 
-  stop(): Promise<void> {
-    this.#failure ??= "stopped";
-    this.#cutGuest();
-    return this.#guestEnded;
+  stop(done: () => void): void {
+    this.#runner = null;
+    this.#cutGuest("stopped");
+    if (this.#afterGuest === null) done();
+    else this.#afterGuest.push(done);
   }
 
   #runCopy(exec: number): MachineResult {
@@ -153,17 +172,17 @@ export class SiteMachine implements Program {
     this.#sinceRead?.set(write.lba, write.data);
   }
 
-  async #serve(request: CopyRequest): Promise<Found> {
+  *#serve(request: CopyRequest): Routine<Found> {
     if (request.kind === "sums") {
-      if (this.#guest === null) await this.#untilTaken();
+      if (this.#phase.name === "copy") yield* this.#untilTaken();
       return { sums: this.#checksumsOf(request.first, request.count) };
     }
     if (request.kind === "read") this.#sinceRead = new Map();
     const role = request.kind === "assign" ? request.to.role : null;
-    if (role === "released") await this.#writeBack();
-    if (role !== null) this.#cutGuest();
-    const found = await this.#disk.perform(serveInTurns(this.#disk, request));
-    if (role === "active") await this.#startGuest();
+    if (role === "released") yield* this.#writeBack();
+    if (role !== null) this.#cutGuest("copy");
+    const found = yield* this.#disk.perform(serveInTurns(this.#disk, request));
+    if (role === "active") yield* this.#startGuest();
     return found;
   }
 
@@ -188,52 +207,52 @@ export class SiteMachine implements Program {
     return [...sums];
   }
 
-  /** Resolves once the guest serves, so no copy is made of half an installation (rule DR10). */
-  async #startGuest(): Promise<void> {
-    await this.#guestEnded;
-    await this.#untilTaken();
-    await this.#until(() => this.#completed >= this.#disk.written);
-    if (this.#failure !== null) return this.#until(() => false);
+  /** Ends once the guest serves, so no copy is made of half an installation (rule DR10). */
+  *#startGuest(): Routine {
+    yield () => this.#afterGuest === null;
+    yield* this.#untilTaken();
+    yield () => this.#completed >= this.#disk.written && this.#failure === null;
+    invariant(this.#phase.name === "copy", "a site runs one program at a time");
     const guest = this.#options.createGuest();
     guest.volume.written = this.#disk.written;
     guest.volume.flushes = this.#disk.flushes;
-    guest.setFrozen(this.#isFrozen);
-    this.#guest = guest;
-    await guest.start();
-    return this.#until(() => guest.isServing);
+    if (this.#isFrozen) guest.setFrozen(true);
+    this.#phase = { name: "starting", guest };
+    guest.start();
+    yield () => guest.isServing;
+    this.#phase = { name: "active", guest };
   }
 
   /** A planned move also keeps what the program has written without an fsync. */
-  #writeBack(): Promise<void> {
-    this.#isReleasing = true;
+  *#writeBack(): Routine {
+    invariant(this.#phase.name === "active", "only a site that serves is released");
+    const { guest } = this.#phase;
+    this.#phase = { name: "releasing", guest };
     this.#options.revokeRoute();
-    return new Promise((resolve) => this.flush(resolve));
+    let isFlushed = false;
+    guest.flush(() => {
+      isFlushed = true;
+      this.wake();
+    });
+    yield () => isFlushed;
   }
 
-  #cutGuest(): void {
-    this.#guestEnded = this.#guest?.stop() ?? this.#guestEnded;
-    this.#guest = null;
-    this.#isReleasing = false;
-  }
-
-  #untilTaken(): Promise<void> {
-    const runs = this.#runs;
-    this.wake();
-    return this.#until(
-      () => this.#runs > runs && this.#disk.written - this.#completed < INCOMPLETE_MAX,
-    );
-  }
-
-  #until(isMet: () => boolean): Promise<void> {
-    return new Promise((resume) => {
-      this.#waiting = { isMet, resume };
-      this.#resumeIfDue();
+  #cutGuest(next: "copy" | "stopped"): void {
+    const { guest } = this.#phase;
+    this.#phase = { name: next };
+    if (guest === undefined) return;
+    const waiting: (() => void)[] = [];
+    this.#afterGuest = waiting;
+    guest.stop(() => {
+      this.#afterGuest = null;
+      for (const done of waiting) done();
     });
   }
 
-  #resumeIfDue(): void {
-    if (this.#waiting?.isMet() !== true) return;
-    this.#waiting.resume();
-    this.#waiting = null;
+  *#untilTaken(): Routine {
+    invariant(this.#phase.name === "copy", "the copy does not write beside the program");
+    const runs = this.#runs;
+    this.wake();
+    yield () => this.#runs > runs && this.#disk.written - this.#completed < INCOMPLETE_MAX;
   }
 }

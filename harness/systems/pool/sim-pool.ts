@@ -14,6 +14,7 @@ import { parcelOf, type World } from "../../bed/sim/world.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
 import { joinSwitch, linkMaker } from "../vm/sim/links.ts";
+import { UNWATCHED_PROGRAM } from "../vm/sim/program/watched-device.ts";
 import { SimSwitch } from "../vm/sim/sim-switch.ts";
 import { simSystemOf } from "../vm/sim/sim-system.ts";
 import { poolConfigOf, poolMembersOf } from "./options.ts";
@@ -34,7 +35,17 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const nodes = new Map(
     [...topology.hosts, ...topology.services].map((name) => {
       const source = `${topology.roles?.[name] ?? "host"} ${name}`;
-      return [name, new SimPoolProcess(world, { name, source, spec, config, ready: ready(name) })];
+      return [
+        name,
+        new SimPoolProcess(world, {
+          name,
+          source,
+          spec,
+          config,
+          watchProgram: () => UNWATCHED_PROGRAM,
+          ready: ready(name),
+        }),
+      ];
     }),
   );
   const switches = new Map(

@@ -18,8 +18,10 @@ import {
 import { PoolHost } from "../../../node/core/pool/host.ts";
 import type { PoolMessage } from "../../../node/core/pool/messages.ts";
 import { Storage } from "../../../node/core/pool/storage.ts";
-import { POOL_TICK, RATE_BOUND } from "../../../node/core/pool/timing.ts";
+import { POOL_TICK, poolTiming, RATE_BOUND } from "../../../node/core/pool/timing.ts";
 import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
+import { PoolVm } from "../../../node/native/pool-vm.ts";
+import type { MachineClient } from "../../../node/ports/machine-client.ts";
 import { SimDisk } from "../../bed/sim/disk.ts";
 import type { Draws } from "../../bed/sim/draws.ts";
 import { createStandstill, type Standstill } from "../../bed/sim/gate.ts";
@@ -28,16 +30,20 @@ import type { LinkEnd } from "../../bed/sim/link.ts";
 import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
+import { simulatedTraitsOf } from "../vm/guests/guest.ts";
+import { guestOf } from "../vm/guests/registry.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
-import { builtFactory } from "../vm/sim/guest.ts";
+import { EventLoop } from "../vm/sim/event-loop.ts";
+import { moduleFactoryOf } from "../vm/sim/guest.ts";
 import type { Outlet } from "../vm/sim/links.ts";
-import { SimMachine } from "../vm/sim/sim-machine.ts";
+import { createSimulatedMachine, type MachineWiring } from "../vm/sim/machines.ts";
 
 interface Options {
   readonly name: string;
   readonly source: string;
   readonly spec: ClusterSpec;
   readonly config: PoolConfig;
+  readonly watchProgram: MachineWiring["watchProgram"];
   /** Called when the process accepts and makes connections. */
   readonly ready: () => void;
 }
@@ -57,7 +63,8 @@ export class SimPoolProcess implements SimProcess {
   readonly #switches = new Map<string, Outlet<ToSwitch>>();
   readonly #disks = new Map<string, SimDisk>();
   readonly #queues = new Map<string, CommitQueue>();
-  readonly #machines = new Map<string, SimMachine>();
+  readonly #vms = new Map<string, PoolVm>();
+  readonly #loop: EventLoop;
   #core: PoolCore | null = null;
   #isAlive = true;
   /** Timers and disk operations of an earlier incarnation are ignored. */
@@ -72,6 +79,11 @@ export class SimPoolProcess implements SimProcess {
     this.#draws = stream("process");
     this.#clock = drawHostClock(stream, { rateBound: RATE_BOUND });
     this.#pause = createStandstill(stream("pause"));
+    this.#loop = new EventLoop(world, {
+      process: this.name,
+      draws: stream("loop"),
+      standstill: this.#pause,
+    });
     for (const { vm, memoryPages } of options.config.vms) {
       if (this.name !== STORAGE) this.#addMachine(vm, memoryPages, stream(vm));
       else this.#disks.set(vm, new SimDisk({ clock: world.clock, draws: stream(vm) }));
@@ -93,7 +105,8 @@ export class SimPoolProcess implements SimProcess {
     this.#incarnation += 1;
     this.#core = null;
     this.#pause.reset();
-    for (const machine of this.#machines.values()) machine.stop();
+    for (const [vm, hosted] of this.#vms) hosted.perform({ kind: "machine-stop", vm });
+    this.#loop.reset();
     for (const disk of this.#disks.values()) disk.powerOff();
   }
 
@@ -142,17 +155,33 @@ export class SimPoolProcess implements SimProcess {
 
   #addMachine(vm: string, memoryPages: number, draws: Draws): void {
     const spec = { ...this.#options.spec, memoryPages };
-    const machine = new SimMachine(this.#world, {
-      ...spec,
-      draws,
-      stalls: draws,
-      factory: builtFactory(spec),
+    const { config, watchProgram } = this.#options;
+    const { heartbeat, timeout } = poolTiming(config.timeout);
+    const traits = simulatedTraitsOf(guestOf(spec));
+    const hosted = new PoolVm(vm, {
+      createMachine: (): MachineClient => machine,
+      view: () => (this.#core instanceof PoolHost ? this.#core.viewOf(vm) : undefined),
       dispatch: (event) => {
-        if (event.kind === "machine-ready" || event.kind === "machine-result")
-          this.#dispatch({ vm, ...event });
+        // A simulated thread replies between steps by itself.
+        if (traits?.readsDisk === true) this.#loop.post(() => this.#dispatch(event));
+        else this.#dispatch(event);
       },
     });
-    this.#machines.set(vm, machine);
+    const machine = createSimulatedMachine(this.#world, {
+      ...spec,
+      traits,
+      factory: moduleFactoryOf(spec),
+      draws,
+      stalls: draws,
+      spec: config,
+      timers: this.#loop,
+      hostClock: this.#clock,
+      timing: { beat: heartbeat, lease: timeout },
+      dispatch: hosted.dispatch,
+      openVolume: hosted.openVolume,
+      watchProgram,
+    });
+    this.#vms.set(vm, hosted);
   }
 
   /** Opens the disks one after the other, formatting blank ones, and then starts the core. */
@@ -175,7 +204,12 @@ export class SimPoolProcess implements SimProcess {
       isAlive: () => incarnation === this.#incarnation,
       dispatch: (result) => {
         const { kind } = result;
-        if (kind === "disk-done" || kind === "disk-failed" || kind === "volumes-read")
+        if (
+          kind === "disk-done" ||
+          kind === "disk-failed" ||
+          kind === "volumes-read" ||
+          kind === "blocks-read"
+        )
           this.#dispatch({ vm, ...result });
       },
     });
@@ -216,7 +250,9 @@ export class SimPoolProcess implements SimProcess {
     const at = this.#world.clock.now();
     const clocks = { now: this.#clock.read(at), wallMs: this.#clock.wall(at) };
     this.#world.guarded(this.name, () => {
-      for (const effect of this.#core?.step(event, clocks) ?? []) this.#perform(effect);
+      const effects = this.#core?.step(event, clocks) ?? [];
+      for (const hosted of this.#vms.values()) hosted.observe(clocks.now);
+      for (const effect of effects) this.#perform(effect);
     });
   }
 
@@ -232,13 +268,11 @@ export class SimPoolProcess implements SimProcess {
     } else if (effect.kind === "commit") {
       this.#queues.get(effect.vm)?.commit(effect.token, effect.ops);
     } else if (effect.kind === "read-volumes") {
-      this.#queues.get(effect.vm)?.readAll(effect.token);
+      this.#queues.get(effect.vm)?.readAll(effect.token, effect.only);
+    } else if (effect.kind === "read-blocks") {
+      this.#queues.get(effect.vm)?.readBlocks(effect.token, effect.volume, effect.lbas);
     } else {
-      invariant(
-        effect.kind !== "read-blocks" && effect.kind !== "guest-data",
-        "a simulated pool's guests load their disks at boot",
-      );
-      this.#machines.get(effect.vm)?.perform(effect);
+      this.#vms.get(effect.vm)?.perform(effect);
     }
   }
 }

@@ -13,9 +13,10 @@ import { bridgeFramesOf } from "../../core/pair/contract/bridged.ts";
 import type { DiskEffect, HostEffect, HostEvent } from "../../core/pair/contract/contract.ts";
 import type { DiskUpkeepEffect } from "../../core/pair/contract/health.ts";
 import type { ToSwitch } from "../../core/switch/frames.ts";
+import { performOnMachine } from "../../machine/effects.ts";
 import type { HostVolumes } from "../../native/host-volumes.ts";
+import type { MachineClient } from "../../ports/machine-client.ts";
 import type { HostDisk } from "../shared/disk/host-disk.ts";
-import type { MachineClient } from "../shared/machine/machine-client.ts";
 import { monotonicMs } from "../shared/process/clock.ts";
 import type { Reporter } from "../shared/process/reporter.ts";
 import { DelayedAcks } from "./delayed-acks.ts";
@@ -150,26 +151,13 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       sendToSwitch(effect, options);
       return;
     case "machine-start":
-      machine.start(effect.vmBoot, effect.blocks, effect.delay);
-      return;
     case "machine-run":
-      machine.run(effect.vmBoot, effect.entries);
-      return;
     case "machine-freeze":
-      machine.freeze(effect.vmBoot);
-      return;
     case "machine-read":
-      machine.read(effect.vmBoot);
-      return;
     case "machine-restore":
-      machine.restore(effect.vmBoot, effect.parts);
-      return;
     case "machine-stop":
-      machine.stop();
-      options.reads.dropReads();
-      return;
     case "guest-data":
-      options.reads.answer(effect.id, effect.bytes);
+      performOnMachine(effect, machine, options.reads);
       return;
     case "need-ids":
       // The core needs the ids within its next few steps.

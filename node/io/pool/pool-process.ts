@@ -16,6 +16,7 @@ import {
 import { PoolHost } from "../../core/pool/host.ts";
 import { Storage } from "../../core/pool/storage.ts";
 import { POOL_TICK } from "../../core/pool/timing.ts";
+import { PoolVm } from "../../native/pool-vm.ts";
 import type { PoolFile } from "../../ports/process-file.ts";
 import { encodePoolMessage } from "../../wire/pool.ts";
 import { encodeToSwitch } from "../../wire/switch.ts";
@@ -24,7 +25,7 @@ import { openFileDevice } from "../shared/disk/file-device.ts";
 import { type HostDisk, openHostDisk } from "../shared/disk/host-disk.ts";
 import { monotonicMs } from "../shared/process/clock.ts";
 import { PoolLinks } from "./pool-links.ts";
-import { PoolVm } from "./pool-vm.ts";
+import { createPoolMachine } from "./pool-machine.ts";
 
 const ID_BYTES = 16;
 /** A storage that is down never completes the writes. */
@@ -79,7 +80,11 @@ class PoolDriver {
     for (const { vm } of pool.vms)
       this.vms.set(
         vm,
-        new PoolVm(vm, { ...options, dispatch: later, view: () => host.viewOf(vm) }),
+        new PoolVm(vm, {
+          createMachine: (hosted) => createPoolMachine(vm, hosted, options),
+          dispatch: later,
+          view: () => host.viewOf(vm),
+        }),
       );
   }
 

@@ -13,9 +13,9 @@ import type {
   RestoredMachine,
 } from "../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
-import type { MachineClient } from "../../../node/io/shared/machine/machine-client.ts";
 import { blocksOfRuns, runsOfBlocks } from "../../../node/io/shared/machine/machine-messages.ts";
 import type { EndProcess } from "../../../node/io/shared/process/end-process.ts";
+import type { MachineClient } from "../../../node/ports/machine-client.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
 import { assembleGuest } from "../machine/tiny-guest.ts";
 
@@ -205,19 +205,19 @@ await t.test("a copy leaves its thread in parts, and is the same machine in anot
     entry(i, { kind: "input", segments: [{ session: 7, position, bytes: Buffer.from(text) }] });
   const set = input(3, 1, "SET a b\r\n");
   one.client.run(BOOT, [boot, open]);
-  one.client.freeze(BOOT);
+  one.client.snapshots?.freeze(BOOT);
   t.match(await one.result(), { exec: 2 }, "the run before it comes first");
   one.client.run(BOOT, [set]);
-  one.client.read(BOOT);
+  one.client.snapshots?.read(BOOT);
   await one.ready();
   const expected = await one.result();
 
   const parts: Uint8Array[] = [];
   for (let part = await one.part(); part.length > 0; part = await one.part()) {
     parts.push(part);
-    one.client.read(BOOT);
+    one.client.snapshots?.read(BOOT);
   }
-  other.client.restore(BOOT, parts);
+  other.client.snapshots?.restore(BOOT, parts);
   t.notOk(other.client.isIdle);
   t.match(await other.restored(), { exec: 2, receives: [{ session: 7, position: 1 }] });
   t.ok(other.client.isIdle);
@@ -231,7 +231,7 @@ await t.test("a copy leaves its thread in parts, and is the same machine in anot
 
 await t.test("an incomplete copy gives a trapped machine", async (t) => {
   const { client, result } = drive(t, KV);
-  client.restore(BOOT, [new Uint8Array(100).fill(1)]);
+  client.snapshots?.restore(BOOT, [new Uint8Array(100).fill(1)]);
   t.match(await result(), { exec: 0, trap: { at: 1 } });
 });
 

@@ -25,8 +25,8 @@ function guestOn(stored: StoredVolume) {
   return {
     volume,
     isServing: false,
-    start: async () => undefined,
-    stop: async () => undefined,
+    start: nothing,
+    stop: (done: () => void) => done(),
     run: () => ({
       ...NO_TRAFFIC,
       exec: 0,
@@ -73,7 +73,7 @@ class Host {
       wake: nothing,
       revokeRoute: nothing,
     });
-    void this.machine.start();
+    this.machine.start();
   }
 
   async step(request?: CopyRequest): Promise<void> {

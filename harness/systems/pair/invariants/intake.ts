@@ -24,7 +24,7 @@ export function replyHasLease(view: PairView, name: string): Finding {
   return hasRight(view, name) === null ? null : `a reply of ${name} passes an ended lease`;
 }
 
-function hasRight(view: PairView, name: string): Finding {
+export function hasRight(view: PairView, name: string): Finding {
   const host = view.hosts.find((candidate) => candidate.name === name);
   // A standby only replays input that the active host accepted.
   if (host?.peek?.lockstep?.role === "standby") return null;

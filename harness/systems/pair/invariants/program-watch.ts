@@ -2,7 +2,7 @@
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { ProgramWatch } from "../../vm/sim/program/watched-device.ts";
 import { ReadWatch } from "./guest-reads.ts";
-import { replyHasLease } from "./intake.ts";
+import { hasRight, replyHasLease } from "./intake.ts";
 import type { Ledger } from "./ledger.ts";
 import type { RuleName } from "./rules.ts";
 import type { Finding, PairView } from "./view.ts";
@@ -26,6 +26,7 @@ export function watchProgram(
     },
     writing: (offset, bytes) => reads.writing(offset, bytes),
     flushed: (epoch) => ledger.flushed(vmBoot, epoch),
+    allowedToRun: () => check("intake-has-right", hasRight(view, host)),
     replied: () => check("reply-has-lease", replyHasLease(view, host)),
   };
 }

@@ -39,9 +39,7 @@ import {
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
 import type { Outlet } from "../../vm/sim/links.ts";
-import { SimMachine } from "../../vm/sim/sim-machine.ts";
 import type { Watch } from "../invariants/watch.ts";
-import { CheckpointHost } from "./checkpoint-host.ts";
 import { type Core, drawIds, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import {
@@ -52,8 +50,8 @@ import {
   serviceEnd,
   switchEnd,
 } from "./host-ends.ts";
+import { HostMachine } from "./host-machine.ts";
 import { HostOutlets } from "./host-outlets.ts";
-import { ProgramHost } from "./program-host.ts";
 import { usedDisk } from "./used-disk.ts";
 
 export interface SimHostOptions {
@@ -85,8 +83,7 @@ export class SimHost implements SimProcess {
   #core: Core | null = null;
   #driver: HostDisk | null = null;
   readonly #standstill: Standstill;
-  #machine: SimMachine;
-  readonly #program: ProgramHost | CheckpointHost | null;
+  readonly #machine: HostMachine;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
   #incarnation = 0;
@@ -112,10 +109,16 @@ export class SimHost implements SimProcess {
       replaced: (ranges) => watch.replaced(this.name, ranges),
       damaged: (damage) => watch.damaged(this.name, damage),
     });
-    this.#program = options.config.traits?.readsDisk === true ? this.#createProgramHost() : null;
-    const factory = this.#program ?? options.factory;
-    invariant(factory !== null, "a guest is a module or a program");
-    this.#machine = this.#createMachine(factory);
+    this.#machine = new HostMachine(world, {
+      ...options,
+      draws: this.#draws,
+      stalls: drawsOf(world, `${this.source}/machine`),
+      hostClock: this.clock,
+      standstill: this.#standstill,
+      peek: () => this.#core?.peek(),
+      sums: () => this.#driver?.sumsOf,
+      deliver: (event) => this.#deliver(event),
+    });
   }
 
   /** Null while the process is down or still starting. */
@@ -144,8 +147,7 @@ export class SimHost implements SimProcess {
     this.#driver = null;
     this.#areIdsWanted = false;
     this.#standstill.reset();
-    this.#machine.stop();
-    this.#program?.stop();
+    this.#machine.kill();
     this.#disk.powerOff();
     this.#options.watch.died(this.name);
   }
@@ -175,7 +177,7 @@ export class SimHost implements SimProcess {
   isQuiet(): boolean {
     if (!this.#isAlive || this.#standstill.all.isClosed()) return true;
     const hasPendingWrites = this.core()?.peek().hasPendingWrites === true;
-    return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && !this.#machine.isBusy();
+    return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && this.#machine.isIdle;
   }
 
   operate(command: OperatorCommand): void {
@@ -183,8 +185,8 @@ export class SimHost implements SimProcess {
   }
 
   /** For machine faults. */
-  machine(): SimMachine {
-    return this.#machine;
+  machine(): HostMachine["client"] {
+    return this.#machine.client;
   }
 
   disk(): DiskSource {
@@ -305,10 +307,10 @@ export class SimHost implements SimProcess {
     const at = this.#world.clock.now();
     try {
       const effects = stepAt(core, event, this.clock, at);
+      this.#machine.client.observe?.(core.peek(), this.clock.read(at));
       this.#perform(effects);
       if (!this.isAlive()) return;
       this.#options.watch.stepped(this.name);
-      this.#program?.stepped(core.peek(), effects);
       // Refill the ids ahead of any queued event: the core needs them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;
@@ -370,30 +372,5 @@ export class SimHost implements SimProcess {
       default:
         unreachable(effect);
     }
-  }
-
-  #createMachine(factory: MachineFactory): SimMachine {
-    const { machines, watch } = this.#options;
-    return new SimMachine(this.#world, {
-      draws: this.#draws,
-      stalls: drawsOf(this.#world, `${this.source}/machine`),
-      factory,
-      ...machines,
-      dispatch: (event) => {
-        if (event.kind === "machine-result") watch.result(this.name, event.vmBoot, event.result);
-        this.#deliver(event);
-      },
-    });
-  }
-
-  #createProgramHost(): ProgramHost | CheckpointHost {
-    const sumsOf: HostDisk["sumsOf"] = (volume) => {
-      invariant(this.#driver !== null, "a program runs on a host that has started");
-      return this.#driver.sumsOf(volume);
-    };
-    const dispatch = this.#owner.deliver.bind(this.#owner);
-    const options = { ...this.#options, clock: this.clock, sumsOf, dispatch };
-    if (options.factory === null) return new ProgramHost(this.#world, options);
-    return new CheckpointHost(this.#world, options, options.factory);
   }
 }

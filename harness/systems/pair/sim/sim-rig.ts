@@ -75,11 +75,11 @@ export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions):
       },
       crash: async (name) => (machineOn(name).crash() ? bed.now() : null),
       async pause(name) {
-        machineOn(name).pause();
+        machineOn(name).pause(() => undefined);
         return bed.now();
       },
       resume: async (name) => hostOf(cluster, name, vm).machine().resume(),
-      isPaused: (name) => hostOf(cluster, name, vm).machine().isPaused(),
+      isPaused: (name) => hostOf(cluster, name, vm).machine().isPaused,
     };
     machines.set(vm, own);
     return own;

@@ -6,9 +6,9 @@ import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { moduleOf, simulatedTraitsOf } from "../../vm/guests/guest.ts";
+import { simulatedTraitsOf } from "../../vm/guests/guest.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
-import { builtFactory } from "../../vm/sim/guest.ts";
+import { moduleFactoryOf } from "../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
@@ -65,7 +65,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     });
   const cluster: Cluster = buildCluster(bed, {
     spec,
-    factory: options.factory ?? (moduleOf(guestOf(spec)) === undefined ? null : builtFactory(spec)),
+    factory: options.factory ?? moduleFactoryOf(spec),
     makeCore: options.makeCore ?? makeCore,
     watchOf,
     exited: (name, status) => bed.endedByItself(name, status),

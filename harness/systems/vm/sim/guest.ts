@@ -7,11 +7,17 @@ import { compileGuest } from "../../../../node/machine/abi.ts";
 import { factoryOf } from "../../../../node/machine/machine.ts";
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { wasmOf } from "../guests/registry.ts";
+import { moduleOf } from "../guests/guest.ts";
+import { guestOf, wasmOf } from "../guests/registry.ts";
 import { volumesOf } from "../vms.ts";
 
 /** By path. A module keeps its optimised code, so all runs of a process share it. */
 const compiled = new Map<string, WebAssembly.Module>();
+
+/** Null for a simulated native program, which has no module. */
+export function moduleFactoryOf(spec: ClusterSpec): MachineFactory | null {
+  return moduleOf(guestOf(spec)) === undefined ? null : builtFactory(spec);
+}
 
 /** Returns a factory of VM instances that run the spec's guest. */
 export function builtFactory(spec: ClusterSpec): MachineFactory {

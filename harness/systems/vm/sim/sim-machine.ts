@@ -1,19 +1,18 @@
 /**
- * A simulated host's machine, its instance of the VM. On a real host that is a worker thread. The
- * host passes its protocol code's requests to `perform`. The guest really executes, in this thread,
- * but each result is delivered after a random duration of virtual time. Faults call `flip`, `crash`
- * and `pause`.
+ * A simulated host's machine for a WebAssembly guest. On a real host that is a worker thread. The
+ * guest really executes, in this thread, but each result is delivered after a random duration of
+ * virtual time.
  */
 
-import { unreachable } from "../../../../node/core/invariant.ts";
-import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
+import type { VmBoot } from "../../../../node/core/identity.ts";
+import type { BootBlock, Entry } from "../../../../node/core/machine/entry.ts";
+import { MODULE_TRAITS } from "../../../../node/core/machine/traits.ts";
+import type { Milliseconds } from "../../../../node/core/units.ts";
+import type { MachineEvent } from "../../../../node/machine/effects.ts";
 import type { Machine, MachineFactory } from "../../../../node/ports/machine.ts";
+import type { MachineClient, Snapshots } from "../../../../node/ports/machine-client.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
-import type { HostInput } from "./host-input.ts";
-
-type MachineEffect = Extract<HostEffect, { readonly kind: `machine-${string}` | "guest-data" }>;
-type MachineEvent = Extract<HostInput, { readonly kind: `machine-${string}` }>;
 
 export interface SimMachineOptions {
   readonly draws: Draws;
@@ -43,10 +42,23 @@ const RESTORE_US: DurationRange = { min: 2_000, max: 6_000 };
 /** Per mille: the hosts whose thread stalls, and the batches that stall on those hosts. */
 const STALLS = { hosts: 600, runs: 60 } as const;
 
-export class SimMachine {
+/** Returns a function that draws by how many microseconds a run's result is late. */
+export function createStalls({
+  stalls,
+  stallMs,
+}: Pick<SimMachineOptions, "stalls" | "stallMs">): () => number {
+  const mayStall = stallMs > 0 && stalls.chance(STALLS.hosts);
+  return () => (mayStall && stalls.chance(STALLS.runs) ? stalls.below(millis(stallMs)) : 0);
+}
+
+export class SimMachine implements MachineClient {
+  readonly traits = MODULE_TRAITS;
+  readonly loaded = Promise.resolve();
+  readonly snapshots: Snapshots = this;
   readonly #clock: World["clock"];
   readonly #options: SimMachineOptions;
-  readonly #mayStall: boolean;
+  /** A stall stands for a thread that the operating system does not schedule. */
+  readonly #drawStall: () => number;
   /** The time of the guest is part of `World.processingMs`. */
   readonly #runsAtOnce: boolean;
   #machine: Machine | null = null;
@@ -62,42 +74,53 @@ export class SimMachine {
     this.#clock = clock;
     this.#options = options;
     this.#runsAtOnce = processingMs !== undefined;
-    this.#mayStall = options.stallMs > 0 && options.stalls.chance(STALLS.hosts);
+    this.#drawStall = createStalls(options);
   }
 
-  perform(effect: MachineEffect): void {
+  start(vmBoot: VmBoot, blocks: readonly BootBlock[], delay: Milliseconds): void {
     const { draws, factory, dispatch } = this.#options;
-    switch (effect.kind) {
-      case "guest-data":
-        // A guest gets its blocks between runs, from its host.
-        return;
-      case "machine-stop":
-        this.stop();
-        return;
-      case "machine-start":
-        this.#replaceAfter(Math.max(drawDuration(draws, BOOT_US), millis(effect.delay)), () => {
-          this.#machine = factory.start(effect.blocks);
-          dispatch({ kind: "machine-ready", vmBoot: effect.vmBoot });
-        });
-        return;
-      case "machine-restore":
-        this.#replaceAfter(drawDuration(draws, RESTORE_US), () => {
-          const { machine, state } = factory.restore(effect.parts);
-          this.#machine = machine;
-          dispatch({ kind: "machine-restored", vmBoot: effect.vmBoot, state });
-        });
-        return;
-      case "machine-run":
-      case "machine-freeze":
-      case "machine-read":
-        // Tasks that end at the same instant would run in random order.
-        if (this.#runsAtOnce && effect.kind === "machine-run")
-          this.#enqueue(Math.min(1, this.#pendingTasks), effect);
-        else this.#enqueue(this.#drawStall(effect) + durationOf(effect, this.#options), effect);
-        return;
-      default:
-        unreachable(effect);
-    }
+    this.#replaceAfter(Math.max(drawDuration(draws, BOOT_US), millis(delay)), () => {
+      this.#machine = factory.start(blocks);
+      dispatch({ kind: "machine-ready", vmBoot });
+    });
+  }
+
+  restore(vmBoot: VmBoot, parts: readonly Uint8Array[]): void {
+    const { draws, factory, dispatch } = this.#options;
+    this.#replaceAfter(drawDuration(draws, RESTORE_US), () => {
+      const { machine, state } = factory.restore(parts);
+      this.#machine = machine;
+      dispatch({ kind: "machine-restored", vmBoot, state });
+    });
+  }
+
+  run(vmBoot: VmBoot, entries: readonly Entry[]): void {
+    // Tasks that end at the same instant would run in random order.
+    const durationUs = this.#runsAtOnce
+      ? Math.min(1, this.#pendingTasks)
+      : this.#drawStall() + drawDuration(this.#options.draws, RUN_US);
+    this.#enqueue(durationUs, (machine) => ({
+      kind: "machine-result",
+      vmBoot,
+      result: machine.run(entries),
+    }));
+  }
+
+  freeze(vmBoot: VmBoot): void {
+    const { draws, memoryPages } = this.#options;
+    const durationUs = Math.round((drawDuration(draws, FREEZE_US) * memoryPages) / FREEZE_PAGES);
+    this.#enqueue(durationUs, (machine) => {
+      machine.freeze();
+      return { kind: "machine-frozen", vmBoot };
+    });
+  }
+
+  read(vmBoot: VmBoot): void {
+    this.#enqueue(drawDuration(this.#options.draws, READ_US), (machine) => {
+      const bytes = machine.readFrozen();
+      const isLast = bytes === null;
+      return { kind: "machine-part", vmBoot, bytes: bytes ?? new Uint8Array(0), isLast };
+    });
   }
 
   /** @returns false when there is no machine */
@@ -113,8 +136,9 @@ export class SimMachine {
   }
 
   /** Hangs the machine until it is resumed or replaced. */
-  pause(): void {
+  pause(done: (isPaused: boolean) => void): void {
     if (this.#machine !== null) this.#pausedTasks ??= [];
+    done(this.isPaused);
   }
 
   resume(): void {
@@ -124,7 +148,7 @@ export class SimMachine {
   }
 
   /** False if there is no machine. */
-  isPaused(): boolean {
+  get isPaused(): boolean {
     return this.#pausedTasks !== null;
   }
 
@@ -136,16 +160,12 @@ export class SimMachine {
     this.#pendingTasks = 0;
   }
 
-  /** A task is queued or running. */
-  isBusy(): boolean {
-    return this.#pendingTasks > 0;
+  close(): void {
+    this.stop();
   }
 
-  /** In microseconds. It stands for a thread that the operating system does not schedule. */
-  #drawStall({ kind }: MachineTask): number {
-    const { stalls, stallMs } = this.#options;
-    const isStalled = this.#mayStall && kind === "machine-run" && stalls.chance(STALLS.runs);
-    return isStalled ? stalls.below(millis(stallMs)) : 0;
+  get isIdle(): boolean {
+    return this.#pendingTasks === 0;
   }
 
   /** Stops the current machine, and creates the next after a delay. */
@@ -158,7 +178,7 @@ export class SimMachine {
   }
 
   /** Queues a task. Tasks run one at a time, in order. */
-  #enqueue(durationUs: number, task: MachineTask): void {
+  #enqueue(durationUs: number, task: (machine: Machine) => MachineEvent): void {
     const incarnation = this.#incarnation;
     this.#pendingTasks += 1;
     this.#busyUntil = Math.max(this.#busyUntil, this.#clock.now()) + durationUs;
@@ -169,38 +189,9 @@ export class SimMachine {
         return;
       }
       this.#pendingTasks -= 1;
-      this.#options.dispatch(execute(task, this.#machine));
+      this.#options.dispatch(task(this.#machine));
     };
     this.#clock.after(this.#busyUntil - this.#clock.now(), complete);
-  }
-}
-
-type MachineTask = Extract<
-  MachineEffect,
-  { readonly kind: "machine-run" | "machine-freeze" | "machine-read" }
->;
-
-function durationOf({ kind }: MachineTask, { draws, memoryPages }: SimMachineOptions): number {
-  if (kind === "machine-run") return drawDuration(draws, RUN_US);
-  if (kind === "machine-read") return drawDuration(draws, READ_US);
-  return Math.round((drawDuration(draws, FREEZE_US) * memoryPages) / FREEZE_PAGES);
-}
-
-function execute(task: MachineTask, machine: Machine): MachineEvent {
-  const { vmBoot } = task;
-  switch (task.kind) {
-    case "machine-run":
-      return { kind: "machine-result", vmBoot, result: machine.run(task.entries) };
-    case "machine-freeze":
-      machine.freeze();
-      return { kind: "machine-frozen", vmBoot };
-    case "machine-read": {
-      const bytes = machine.readFrozen();
-      const isLast = bytes === null;
-      return { kind: "machine-part", vmBoot, bytes: bytes ?? new Uint8Array(0), isLast };
-    }
-    default:
-      return unreachable(task);
   }
 }
 

@@ -4,10 +4,10 @@
  * `RunningRole`, which serves the harness's requests on the control channel.
  */
 import type { OperatorCommand } from "../../../core/pair/contract/contract.ts";
+import type { MachineClient } from "../../../ports/machine-client.ts";
 import type { ProcessFile } from "../../../ports/process-file.ts";
 import type { ControlChecksums } from "../../../wire/control.ts";
 import type { HostHardware } from "../disk/host-hardware.ts";
-import type { MachineClient } from "../machine/machine-client.ts";
 import type { Self } from "../net/handshake-server.ts";
 import type { Fields, Reporter } from "../process/reporter.ts";
 

@@ -2,24 +2,14 @@
  * Runs a host's machines, each in a worker thread that ends with it. A machine is one instance of a
  * VM's WebAssembly guest. It executes entries (its logged inputs) in batches called runs, and a
  * `VmBoot` identifies its boot.
- *
- * The host's driver calls a `MachineClient` on behalf of the protocol state machine (the core), and
- * gets the results through the callbacks in `MachineClientOptions`.
  */
 
 import type { Worker } from "node:worker_threads";
 import type { VmBoot } from "../../../core/identity.ts";
 import { invariant, unreachable } from "../../../core/invariant.ts";
-import type {
-  BootBlock,
-  Entry,
-  MachineResult,
-  RestoredMachine,
-} from "../../../core/machine/entry.ts";
-import type { HostView } from "../../../core/machine/host-view.ts";
-import { type MachineTraits, MODULE_TRAITS } from "../../../core/machine/traits.ts";
-import type { HostPeek } from "../../../core/pair/host/peek.ts";
-import type { Instant, Milliseconds } from "../../../core/units.ts";
+import type { BootBlock } from "../../../core/machine/entry.ts";
+import { MODULE_TRAITS } from "../../../core/machine/traits.ts";
+import type { MachineCallbacks, MachineClient } from "../../../ports/machine-client.ts";
 import { codeOf, type EndProcess } from "../process/end-process.ts";
 import {
   buffersOf,
@@ -37,58 +27,11 @@ import { endThread, keepSpares, startThread, type ThreadOptions } from "./machin
  */
 const PARTS_PER_TURN = 16;
 
-export interface MachineClientOptions extends Omit<WorkerInput, "gate"> {
-  readonly ready: (vmBoot: VmBoot) => void;
-  readonly result: (vmBoot: VmBoot, result: MachineResult) => void;
-  readonly frozen: (vmBoot: VmBoot) => void;
-  /** An empty part marks the end. */
-  readonly part: (vmBoot: VmBoot, bytes: Uint8Array) => void;
-  readonly restored: (vmBoot: VmBoot, state: RestoredMachine) => void;
+export interface MachineClientOptions
+  extends Omit<WorkerInput, "gate">,
+    Omit<MachineCallbacks, "inject"> {
   /** The guest cannot run at all. */
   readonly fatal: (error: EndProcess) => void;
-}
-
-export type ObservedHost = HostView & Pick<HostPeek, "follower" | "lockstep" | "lastEntry">;
-
-export interface MachineClient {
-  readonly traits: MachineTraits;
-  /** Resolves once the guest has compiled. A rejected guest ends the process instead. */
-  readonly loaded: Promise<void>;
-  /** True if no machine is booting or executing. */
-  readonly isIdle: boolean;
-  /** Replaces the running machine. Takes ownership of the blocks' buffers. */
-  start(vmBoot: VmBoot, blocks: readonly BootBlock[], delay: Milliseconds): void;
-  /** Ignored unless `vmBoot` is the current boot. */
-  run(vmBoot: VmBoot, entries: readonly Entry[]): void;
-  /** Snapshots the machine after its current run. Ignored unless `vmBoot` is the current boot. */
-  freeze(vmBoot: VmBoot): void;
-  /** Reads the next part of the snapshot. Ignored unless `vmBoot` is the current boot. */
-  read(vmBoot: VmBoot): void;
-  /**
-   * Replaces the running machine. Takes ownership of the parts' buffers. A corrupt snapshot yields
-   * a trapped machine.
-   */
-  restore(vmBoot: VmBoot, parts: readonly Uint8Array[]): void;
-  /** Flips a bit in byte `at` of the machine's memory. Returns false if there is no machine. */
-  flip(at: number): boolean;
-  /** Makes the guest trap in its next entry. False: there is no machine. */
-  crash(): boolean;
-  /**
-   * Pauses the thread after its current run, then calls `done`. Passes false if there is no
-   * machine, or if it was replaced.
-   */
-  pause(done: (isPaused: boolean) => void): void;
-  /** A machine started since `pause` was never paused and is unaffected. */
-  resume(): void;
-  stop(): void;
-  /** Ends every thread. */
-  close(): void;
-  /** For a guest that also executes between runs: the host's state after each of its steps. */
-  observe?(host: ObservedHost, now: Instant): void;
-  /** While held, such a guest is stopped and its disk does not change. */
-  setHeld?(isHeld: boolean): void;
-  /** Writes back the guest's page cache, if it has one. */
-  flush?(done: () => void): void;
 }
 
 class RunningMachine {
@@ -160,20 +103,17 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
     },
     run(vmBoot, entries) {
       if (running === null || running.vmBoot.id !== vmBoot.id) return;
-      const [first] = entries;
-      invariant(first !== undefined, "a run has entries");
-      invariant(running.runFrom === null, "a machine has one run under way");
-      running.runFrom = first.i;
-      if (running.threadFailure !== null) failRun(running, options);
-      else post(running.worker, { kind: "run", entries: packEntries(entries) });
+      submit(running, entries, options);
     },
-    freeze: (vmBoot) => postIfRunning(vmBoot, { kind: "freeze" }),
-    read: (vmBoot) => postIfRunning(vmBoot, { kind: "read" }),
-    restore(vmBoot, parts) {
-      const machine = replace(vmBoot);
-      machine.isReady = true;
-      machine.runFrom = 1;
-      postParts(machine.worker, parts, () => running === machine);
+    snapshots: {
+      freeze: (vmBoot) => postIfRunning(vmBoot, { kind: "freeze" }),
+      read: (vmBoot) => postIfRunning(vmBoot, { kind: "read" }),
+      restore(vmBoot, parts) {
+        const machine = replace(vmBoot);
+        machine.isReady = true;
+        machine.runFrom = 1;
+        postParts(machine.worker, parts, () => running === machine);
+      },
     },
     flip: (at) => postToAny(running, { kind: "flip", at }),
     crash: () => postToAny(running, { kind: "crash" }),
@@ -189,6 +129,19 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
       spares.close();
     },
   };
+}
+
+function submit(
+  machine: RunningMachine,
+  entries: readonly Entry[],
+  options: MachineClientOptions,
+): void {
+  const [first] = entries;
+  invariant(first !== undefined, "a run has entries");
+  invariant(machine.runFrom === null, "a machine has one run under way");
+  machine.runFrom = first.i;
+  if (machine.threadFailure !== null) failRun(machine, options);
+  else post(machine.worker, { kind: "run", entries: packEntries(entries) });
 }
 
 function pause(machine: RunningMachine, gate: Int32Array, done: (isPaused: boolean) => void): void {

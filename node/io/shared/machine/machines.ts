@@ -6,20 +6,23 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { CheckpointClient } from "../../../checkpoint/checkpoint-client.ts";
 import type { MachineBuild, MachineSpec } from "../../../core/machine/entry.ts";
+import { callbacksFor, type MachineEvent } from "../../../machine/effects.ts";
 import type { HostVolumes } from "../../../native/host-volumes.ts";
-import { NativeClient } from "../../../native/native-client.ts";
-import type { NativeHost } from "../../../native/native-machine.ts";
+import { NativeClient, type Route } from "../../../native/native-client.ts";
+import { type NativeHost, NativeMachine } from "../../../native/native-machine.ts";
+import type { MachineClient, Timers } from "../../../ports/machine-client.ts";
 import type { Endpoint, NativeFile } from "../../../ports/process-file.ts";
-import type { HostInput } from "../../host/host-links.ts";
+import { QemuEmulators } from "../../../qemu/emulators.ts";
 import { codeOf, EndProcess } from "../process/end-process.ts";
-import {
-  createMachineClient,
-  type MachineClient,
-  type MachineClientOptions,
-} from "./machine-client.ts";
-import type { RouteLeases } from "./route-leases.ts";
+import { createMachineClient, type MachineClientOptions } from "./machine-client.ts";
 
-export type MachineEvent = Extract<HostInput, { readonly kind: `machine-${string}` | "inject" }>;
+const TIMERS: Timers = {
+  after(delay, act) {
+    const timer = setTimeout(act, delay);
+    return () => clearTimeout(timer);
+  },
+  defer: (act) => setImmediate(act),
+};
 
 export interface MachineWiring {
   readonly spec: MachineSpec;
@@ -33,7 +36,7 @@ export interface MachineWiring {
 export interface MachineDevices {
   readonly openVolume: HostVolumes["open"];
   /** @param guest where the guest listens */
-  readonly openRoute: (guest: Endpoint) => Pick<RouteLeases, "grant" | "revoke">;
+  readonly openRoute: (guest: Endpoint) => Route;
   readonly report: NativeHost["report"];
   /** The checksums of the guest's volume. Set if the VM has a recovery site. */
   readonly siteChecksums?: (() => ArrayLike<number>) | undefined;
@@ -52,38 +55,26 @@ export function createMachine({
   fatal,
   devices,
 }: MachineWiring): BuiltMachine {
-  const callbacks: Omit<MachineClientOptions, "wasm"> = {
-    spec,
-    ready: (vmBoot) => dispatch({ kind: "machine-ready", vmBoot }),
-    result: (vmBoot, result) => dispatch({ kind: "machine-result", vmBoot, result }),
-    frozen: (vmBoot) => dispatch({ kind: "machine-frozen", vmBoot }),
-    part: (vmBoot, bytes) =>
-      dispatch({ kind: "machine-part", vmBoot, bytes, isLast: bytes.length === 0 }),
-    restored: (vmBoot, state) => dispatch({ kind: "machine-restored", vmBoot, state }),
-    fatal,
-  };
+  const callbacks = { ...callbacksFor(dispatch), spec };
   if (native === undefined) {
     const wasm = readGuest(spec.guest);
     const build = { guest: hashOf(wasm), engine: `V8 ${process.versions.v8}` };
-    return { machine: createMachineClient({ ...callbacks, wasm }), build };
+    return { machine: createMachineClient({ ...callbacks, wasm, fatal }), build };
   }
 
+  const shared = { ...callbacks, ...devices, timers: TIMERS };
   const { checkpoints, imageBytes } = native;
   if (checkpoints !== undefined && imageBytes !== undefined) {
-    const machine = new CheckpointClient(
-      { ...native, checkpoints, imageBytes },
-      { ...callbacks, ...devices, inject: (payloads) => dispatch({ kind: "inject", payloads }) },
-    );
+    const emulators = new QemuEmulators({ ...native, checkpoints, imageBytes }, devices.report);
+    const machine = new CheckpointClient({ ...shared, emulators });
     const engine = `checkpoints of ${checkpoints.memoryBytes} bytes`;
     return { machine, build: { guest: hashOf(native.name), engine } };
   }
-  const route = devices.openRoute(native.listen);
-  const machine = new NativeClient(native, {
-    ...callbacks,
-    ...devices,
-    grantRoute: (host, now) => route.grant(host, now),
-    revokeRoute: () => route.revoke(),
-    wake: () => dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
+  const machine = new NativeClient({
+    ...shared,
+    route: devices.openRoute(native.listen),
+    createProgram: (boot) =>
+      new NativeMachine(native, boot.shape, boot.stored, { ...boot, report: devices.report }),
   });
   return { machine, build: { guest: hashOf(native.name), engine: "native" } };
 }

@@ -1,7 +1,7 @@
 /**
  * One boot of a simulated native program, on the real `MirroredVolume` and `LeaseGate`. Like a real
- * one it executes between its host's runs, and goes on while that host hangs. It is never frozen,
- * so the gate alone must fence it.
+ * one it executes between its host's runs, and goes on while that host hangs. A freeze stops only
+ * its writes, so the gate alone must fence it.
  *
  * Beyond the gate, the host's frames carry the clients' bytes across the simulated links.
  */
@@ -12,33 +12,24 @@ import type {
   MachineResult,
   Segment,
   SessionId,
-  VolumeShape,
 } from "../../../../../node/core/machine/entry.ts";
-import type { HostPeek } from "../../../../../node/core/pair/host/peek.ts";
-import type { Timing } from "../../../../../node/core/timing.ts";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import { createNic } from "../../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../../node/machine/outbox.ts";
-import { MirroredVolume, type StoredVolume } from "../../../../../node/native/volume.ts";
-import { LeaseGate } from "../../../../../node/route/lease-gate.ts";
-import { routeExpiryOf } from "../../../../../node/route/route-expiry.ts";
+import type { GuestProgram, ProgramBoot } from "../../../../../node/native/program.ts";
+import { MirroredVolume } from "../../../../../node/native/volume.ts";
+import type { LeaseGate } from "../../../../../node/route/lease-gate.ts";
 import type { Draws } from "../../../../bed/sim/draws.ts";
-import type { HostClock } from "../../../../bed/sim/host-clock.ts";
 import type { World } from "../../../../bed/sim/world.ts";
 import { createReplyDecoder, type Reply, type ReplyDecoder } from "../../../../workload/resp.ts";
 import { STORE_BLOCKS, UncachedStore } from "./uncached-store.ts";
 import { type ProgramWatch, watchedDevice } from "./watched-device.ts";
 
-export interface ProgramOptions {
+export interface ProgramOptions extends ProgramBoot {
   readonly clock: World["clock"];
-  readonly hostClock: HostClock;
-  readonly timing: Timing;
   readonly draws: Draws;
-  readonly shape: VolumeShape;
-  readonly stored: StoredVolume;
+  readonly gate: LeaseGate;
   readonly watch: ProgramWatch;
-  /** Asks the host for a run. */
-  readonly wake: () => void;
 }
 
 interface Client {
@@ -48,14 +39,16 @@ interface Client {
 }
 
 const DEVICE_US = 60;
+const START_US = { min: 3_000, max: 7_000 } as const;
+const EXIT_US = 2_000;
 /** Some reads take longer than a lease, so that replies also arrive at a closed gate. */
 const SLOW_READ = { perMille: 100, maxUs: 500_000 } as const;
 /** Some writes are read back with their neighbours while they are still in flight. */
 const READ_AHEAD = { perMille: 250, maxUs: 2_000, blocks: 3 } as const;
 
-export class SimProgram {
+export class SimProgram implements GuestProgram {
   readonly #options: ProgramOptions;
-  readonly #volume: MirroredVolume;
+  readonly volume: MirroredVolume;
   readonly #store: UncachedStore;
   readonly #gate: LeaseGate;
   readonly #outbox = createOutbox();
@@ -64,22 +57,35 @@ export class SimProgram {
   /** Replies that have passed the gate, for the next run. */
   readonly #passed: { readonly session: SessionId; readonly text: string }[] = [];
   #isWoken = false;
-  #isOver = false;
+  #isFrozen = false;
+  #phase: "starting" | "serving" | "ended" = "starting";
+  #failure: string | null = null;
 
   constructor(options: ProgramOptions) {
-    const { clock, draws } = options;
+    const { draws } = options;
     const later = (act: () => void): void => this.#after(draws.between(1, DEVICE_US), act);
     this.#options = options;
-    this.#volume = new MirroredVolume(options.shape, options.stored, () => this.#wake());
+    this.volume = new MirroredVolume(options.shape, options.stored, () => this.wake());
     this.#store = new UncachedStore(
-      this.#withReadAhead(watchedDevice(this.#volume, options.watch, later)),
+      this.#withReadAhead(watchedDevice(this.volume, options.watch, later)),
     );
-    this.#gate = new LeaseGate(() => clock.now(), later);
+    this.#gate = options.gate;
+  }
+
+  get isServing(): boolean {
+    return this.#phase === "serving";
+  }
+
+  start(): void {
+    this.#after(this.#options.draws.between(START_US.min, START_US.max), () => {
+      this.#phase = "serving";
+      this.wake();
+    });
   }
 
   run(entries: readonly Entry[]): MachineResult {
     const exec = entries.at(-1)?.i ?? 0;
-    const trap = this.#isOver ? { at: exec, why: "injected crash" } : null;
+    const trap = this.#failure === null ? null : { at: exec, why: this.#failure };
     this.#isWoken = false;
     for (const entry of entries) this.#take(entry);
     // The program has waited for its flushes itself.
@@ -88,8 +94,8 @@ export class SimProgram {
         cause: exec,
         barrier: 0,
       });
-    const writes = this.#volume.take(exec);
-    const { flushes } = this.#volume;
+    const writes = trap === null && !this.#isFrozen ? this.volume.take(exec) : [];
+    const { flushes } = this.volume;
     return {
       exec,
       writes,
@@ -99,29 +105,38 @@ export class SimProgram {
       trap,
       chains: [],
       pages: [],
+      isStarting: !this.isServing,
     };
   }
 
-  /** Follows the host's state after each of its steps. */
-  observe(host: HostPeek): void {
-    const { clock, hostClock, timing } = this.#options;
-    const { vmBoot, servingGen: gen } = host;
-    const now = hostClock.read(clock.now());
-    if (vmBoot === null || gen === null) return;
-    const untilUs = Math.floor(hostClock.when(routeExpiryOf(host, now, timing)));
-    this.#gate.setLease(
-      host.mayAcceptInput(now) ? { vmBoot, gen, untilUs, address: "", port: 0 } : null,
-    );
-    this.#volume.settle(host.completed);
+  settle(completed: number): void {
+    this.volume.settle(completed);
   }
 
-  crash(): void {
-    this.stop();
-    this.#wake();
+  setFrozen(isFrozen: boolean): void {
+    if (!isFrozen) this.#options.watch.allowedToRun();
+    if (this.#isFrozen && !isFrozen) this.wake();
+    this.#isFrozen = isFrozen;
   }
 
-  stop(): void {
-    this.#isOver = true;
+  flush(done: () => void): void {
+    this.volume.flush(done);
+  }
+
+  fail(why: string): void {
+    this.#failure ??= why;
+    this.#end();
+    this.wake();
+  }
+
+  stop(done: () => void): void {
+    this.#end();
+    this.#options.clock.after(this.#options.draws.below(EXIT_US), done);
+  }
+
+  #end(): void {
+    this.#phase = "ended";
+    this.#options.revokeRoute();
     this.#gate.clear();
   }
 
@@ -171,7 +186,7 @@ export class SimProgram {
       this.#gate.admitReply(() => {
         this.#options.watch.replied();
         this.#passed.push({ session, text });
-        this.#wake();
+        this.wake();
       });
     }
   }
@@ -189,7 +204,7 @@ export class SimProgram {
     return { ...device, write };
   }
 
-  #wake(): void {
+  wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
     this.#options.wake();
@@ -197,7 +212,7 @@ export class SimProgram {
 
   #after(delayUs: number, act: () => void): void {
     this.#options.clock.after(delayUs, () => {
-      if (!this.#isOver) act();
+      if (this.#phase !== "ended") act();
     });
   }
 }

@@ -12,7 +12,19 @@ export interface ProgramWatch {
   flushed(epoch: number): void;
   /** A reply has passed the lease gate. */
   replied(): void;
+  /** Its host leaves it unfrozen after a step. */
+  allowedToRun(): void;
 }
+
+const ignore = (): void => undefined;
+
+export const UNWATCHED_PROGRAM: ProgramWatch = {
+  reading: () => ignore,
+  writing: () => ignore,
+  flushed: ignore,
+  replied: ignore,
+  allowedToRun: ignore,
+};
 
 /** @param later delays each completion, as the kernel and the NBD connection do */
 export function watchedDevice(

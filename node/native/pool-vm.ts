@@ -1,21 +1,17 @@
 /**
- * One VM on a host of a pool: its machine, and the volume and the route that a native guest needs.
- * pool-process.ts passes it the core's effects, and calls `observe` after each step.
+ * One VM on a real or simulated host of a pool: its machine, and the volume that a native guest
+ * reads. The host passes it the core's effects, and calls `observe` after each step.
  */
-import type { VmBoot, VmId } from "../../core/identity.ts";
-import { invariant } from "../../core/invariant.ts";
-import type { GuestData, MachineEvent, MachineRequest } from "../../core/pool/contract.ts";
-import type { InstanceView } from "../../core/pool/instance.ts";
-import { poolTiming } from "../../core/pool/timing.ts";
-import { extentOf, type Instant } from "../../core/units.ts";
-import { HostVolumes } from "../../native/host-volumes.ts";
-import type { Endpoint, PoolFile } from "../../ports/process-file.ts";
-import type { RoleOptions } from "../shared/control/running-process.ts";
-import type { MachineClient } from "../shared/machine/machine-client.ts";
-import { createMachine, type MachineWiring } from "../shared/machine/machines.ts";
-import { RouteLeases } from "../shared/machine/route-leases.ts";
+import type { VmBoot, VmId } from "../core/identity.ts";
+import type { GuestData, MachineEvent, MachineRequest } from "../core/pool/contract.ts";
+import type { InstanceView } from "../core/pool/instance.ts";
+import { extentOf, type Instant } from "../core/units.ts";
+import type { MachineEvent as ClientEvent } from "../machine/effects.ts";
+import type { MachineClient } from "../ports/machine-client.ts";
+import { HostVolumes } from "./host-volumes.ts";
 
-interface Options extends RoleOptions<PoolFile> {
+interface Options {
+  readonly createMachine: (vm: PoolVm) => MachineClient;
   readonly dispatch: (event: MachineEvent) => void;
   readonly view: () => InstanceView | undefined;
 }
@@ -56,7 +52,7 @@ export class PoolVm {
     if (request.kind !== "machine-start") return;
     this.#vmBoot = request.vmBoot;
     this.#wasEmpty = this.#options.view()?.wasEmpty === true;
-    this.machine ??= this.#create();
+    this.machine ??= this.#options.createMachine(this);
     this.machine.start(request.vmBoot, request.blocks, request.delay);
   }
 
@@ -73,26 +69,10 @@ export class PoolVm {
     this.machine = undefined;
   }
 
-  #create(): MachineClient {
-    const { file, fatal, reporter } = this.#options;
-    const { guest, native, pool } = file;
-    const vm = this.#vm;
-    const memoryPages = pool.vms.find((planned) => planned.vm === vm)?.memoryPages;
-    invariant(memoryPages !== undefined, "a host starts only the VMs of its pool");
-    return createMachine({
-      spec: { guest, memoryPages, volumes: pool.volumes },
-      native,
-      dispatch: this.#dispatch,
-      fatal,
-      devices: {
-        openVolume: (vmBoot, volume) => this.#reads.open(vmBoot, volume),
-        openRoute: (endpoint) => this.#openRoute(endpoint),
-        report: (what, fields) => reporter.event(what, { vm, ...fields }),
-      },
-    }).machine;
-  }
+  readonly openVolume: HostVolumes["open"] = (vmBoot, volume) => this.#reads.open(vmBoot, volume);
 
-  readonly #dispatch: MachineWiring["dispatch"] = (event) => {
+  /** Takes the events of the machine. */
+  readonly dispatch = (event: ClientEvent): void => {
     const { dispatch } = this.#options;
     const vm = this.#vm;
     if (event.kind === "machine-result" && this.#wasEmpty)
@@ -102,15 +82,4 @@ export class PoolVm {
     if (event.kind === "inject" && this.#vmBoot !== null)
       dispatch({ ...event, vm, vmBoot: this.#vmBoot });
   };
-
-  #openRoute(guest: Endpoint): RouteLeases {
-    const { links, pool } = this.#options.file;
-    const { heartbeat, timeout } = poolTiming(pool.timeout);
-    const switches = links.map(({ peer, routeLeases }) => ({ id: peer, routeLeases }));
-    const timing = { beat: heartbeat, lease: timeout, redial: heartbeat };
-    const clock = { trueTimeOf: (instant: Instant): number => instant };
-    const leases = new RouteLeases({ ...this.#options, switches, timing }, clock, guest);
-    leases.dial();
-    return leases;
-  }
 }

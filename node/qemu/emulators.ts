@@ -1,0 +1,46 @@
+/** Supplies a checkpointed VM with QEMU. On the standby one waits, so a takeover starts none. */
+import type { EmulatorBoot, Emulators } from "../checkpoint/checkpoint-client.ts";
+import type { CheckpointedFile } from "../ports/process-file.ts";
+import type { Report } from "./meter.ts";
+import { QemuProcess } from "./qemu-process.ts";
+import { Runner } from "./runner.ts";
+import { pagesFor } from "./saved-state.ts";
+
+export class QemuEmulators implements Emulators {
+  readonly pages: number;
+  readonly #file: CheckpointedFile;
+  readonly #report: Report;
+  #spare: QemuProcess | null = null;
+
+  constructor(file: CheckpointedFile, report: Report) {
+    this.pages = pagesFor(file.checkpoints.memoryBytes);
+    this.#file = file;
+    this.#report = report;
+  }
+
+  start(boot: EmulatorBoot): Runner {
+    const takeSpare = (): QemuProcess => this.#takeSpare();
+    return new Runner({ ...boot, file: this.#file, report: this.#report, takeSpare });
+  }
+
+  get needsSpare(): boolean {
+    return this.#spare === null;
+  }
+
+  keepSpare(): void {
+    this.#spare ??= new QemuProcess(this.#file, true);
+  }
+
+  dropSpare(): void {
+    this.#spare?.kill();
+    this.#spare = null;
+  }
+
+  #takeSpare(): QemuProcess {
+    const spare = this.#spare;
+    this.#spare = null;
+    if (spare?.isUnused === true) return spare;
+    spare?.kill();
+    return new QemuProcess(this.#file, true);
+  }
+}
