@@ -39,6 +39,7 @@ const blockList = listOf(
 );
 const token = shape<Token>({ n: positive, id: randomId });
 const peers = listOf(name, POOL_HOSTS_MAX);
+const barred = orAbsent(listOf(name, POOL_VMS_MAX));
 const claim = shape<Claim>({ vm: name, id: randomId, isGranted: flag });
 const ownership = shape<Ownership>({ vm: name, owner: orNull(name), token: orNull(token) });
 const access = { vm: name, token, request: positive };
@@ -49,11 +50,12 @@ const poolMessage: Check<PoolMessage> = variants<PoolMessage>({
     sentAt: finite,
     hasLease: flag,
     peers,
+    barred,
     claims: listOf(claim, POOL_VMS_MAX),
   },
   state: {
     sentAt: finite,
-    slots: listOf(shape<LiveHost>({ host: name, peers }), POOL_HOSTS_MAX),
+    slots: listOf(shape<LiveHost>({ host: name, peers, barred }), POOL_HOSTS_MAX),
     vms: listOf(ownership, POOL_VMS_MAX),
   },
   read: { ...access, from: count },

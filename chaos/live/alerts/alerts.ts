@@ -11,6 +11,7 @@ import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
+import { failingGuestAlerts, GUEST_TRAPPED } from "./failing-guests.ts";
 import { HOST_STALLED, MACHINE_BUSY, recentAlerts } from "./recent.ts";
 import { unreachableAlert } from "./unreachable.ts";
 
@@ -41,15 +42,20 @@ export function alertsOf(
     ...unreachable.map(({ name }) => `Make ${name} reachable again.`),
   ];
   const cure = steps.length === 0 ? null : steps.join(" ");
+  const failing = status.pool === undefined ? [] : failingGuestAlerts(rig);
+  const recent = recentAlerts(rig, machine).filter(
+    ({ code }) => code !== GUEST_TRAPPED || failing.length === 0,
+  );
   return [
     ...unreachable.map((node) => unreachableAlert(node, rig.bed, project)),
     ...exits.map((exit) => exitAlert(exit, rig)),
+    ...failing,
     ...silenceAlerts(status, (vm) => incidents.silentSites(vm), cure),
     ...drAlerts(status, cure),
     ...healthAlerts(status, cure).filter(({ code }) => !(isOnlyFrozen && code === "link-down")),
     ...poolAlerts(status, cure),
     // The alert about an unreachable process already explains its peer's timeout.
-    ...recentAlerts(rig, machine).filter(
+    ...recent.filter(
       ({ code }) => unreachable.length === 0 || (code !== HOST_STALLED && code !== MACHINE_BUSY),
     ),
   ];

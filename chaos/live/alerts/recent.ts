@@ -9,6 +9,7 @@ import { isEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { HINTS } from "../../../node/core/pair/contract/health.ts";
+import { POOL_TICK } from "../../../node/core/pool/timing.ts";
 import type { ClusterAlert } from "../control/control.ts";
 import type { MachineLog } from "./machine-log.ts";
 
@@ -130,8 +131,12 @@ function forgetSilence(state: Folded, at: Micros): void {
 
 function stallIn(event: RunEvent, { paired }: Folded): string | null {
   if (isEvent(event, "alert") && event.code === "watcher-starved") return event.detail;
-  if (event.what === "vm" && (event.stalledMs ?? 0) > 0)
-    return `it stalled for ${Math.round(event.stalledMs ?? 0)} ms and stopped serving a VM`;
+  if (event.what === "vm" && (event.stalledMs ?? 0) > 0) {
+    // It is the time between two steps, so only a missed tick is a stall.
+    return (event.stalledMs ?? 0) > 2 * POOL_TICK
+      ? `it stalled for ${Math.round(event.stalledMs ?? 0)} ms and stopped serving a VM`
+      : `it stopped serving a VM (${event.why})`;
+  }
   const isSilence = event.what === "suspect" && event.why === "every path is silent";
   return isSilence && paired.has(event.source)
     ? "its peer was silent for the whole failure timeout, although no fault was injected"

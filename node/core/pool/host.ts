@@ -21,6 +21,7 @@ import {
   type PoolNote,
   STORAGE,
 } from "./contract.ts";
+import { GuestFailures } from "./guest-failures.ts";
 import { type HostContext, Instance, type InstanceView } from "./instance.ts";
 import { Membership } from "./membership.ts";
 import { type Claim, type PoolMessage, type PoolState, sameToken } from "./messages.ts";
@@ -33,6 +34,7 @@ export class PoolHost implements PoolCore {
   readonly #context: HostContext;
   readonly #membership: Membership;
   readonly #restarts: Restarts;
+  readonly #failures: GuestFailures;
   readonly #instances = new Map<VmId, Instance>();
   /** The claim that awaits its grant. */
   #claim: Claim | null = null;
@@ -57,6 +59,7 @@ export class PoolHost implements PoolCore {
       now: 0,
     };
     this.#membership = new Membership(host, this.#timing);
+    this.#failures = new GuestFailures(this.#timing.guestBackOff);
     this.#restarts = new Restarts(host, config, (note) => this.#note(note));
   }
 
@@ -68,7 +71,7 @@ export class PoolHost implements PoolCore {
     this.#fenceIfDue();
     this.#handle(event);
     for (const [vm, instance] of this.#instances) {
-      if (instance.hasTrapped) this.#stop(vm, "the guest trapped");
+      if (instance.hasTrapped) this.#backOff(vm);
       else if (this.#outage === null) instance.advance();
     }
     if (now >= this.#nextHeartbeat) this.#sendHeartbeats();
@@ -130,7 +133,7 @@ export class PoolHost implements PoolCore {
     if (this.#membership.fenceReason(now) !== null) return;
     if (this.#state !== "member") this.#join();
     this.#resolveClaim(state);
-    const vm = this.#restarts.nextClaim(state.vms, this.#membership.members, now);
+    const vm = this.#restarts.nextClaim(state, this.#membership.members, now);
     if (vm === null || this.#claim !== null) return;
     this.#claim = { vm, id: drawId(), isGranted: false };
     this.#note({ what: "claim", state: "sent", vm, gen: this.#claim.id });
@@ -188,8 +191,16 @@ export class PoolHost implements PoolCore {
     return Math.floor(this.#sinceLastStep);
   }
 
-  #stop(vm: VmId, why: string): void {
-    this.#instances.get(vm)?.stop(why, this.#stalledMs());
+  /** Leaves a VM whose guest has failed to the other hosts (rule HA11). */
+  #backOff(vm: VmId): void {
+    this.#stop(vm, "the guest trapped", 0);
+    if (!this.#failures.add(vm, this.#context.now)) return;
+    const detail = "the VM keeps failing: it stays down here until this host restarts";
+    this.#note({ what: "alert", code: "vm-left-down", detail, vm });
+  }
+
+  #stop(vm: VmId, why: string, stalledMs = this.#stalledMs()): void {
+    this.#instances.get(vm)?.stop(why, stalledMs);
     this.#instances.delete(vm);
     // A heartbeat without the claim releases the lease, so the restart need not wait for it.
     this.#nextHeartbeat = this.#context.now;
@@ -207,7 +218,9 @@ export class PoolHost implements PoolCore {
     const hasLease = this.#membership.hasLease(now);
     const peers = this.#membership.peers(now);
     const message = { kind: "storage-heartbeat", sentAt: now, hasLease, peers, claims } as const;
-    effects.push({ kind: "send", peer: STORAGE, message });
+    const barred = this.#failures.barred(now);
+    const withBars = barred.length === 0 ? message : { ...message, barred };
+    effects.push({ kind: "send", peer: STORAGE, message: withBars });
     const isStorageReachable = this.#membership.isStorageReachable(now);
     for (const peer of this.#peers)
       effects.push({ kind: "send", peer, message: { kind: "heartbeat", isStorageReachable } });

@@ -154,6 +154,7 @@ export class Instance {
     if (result.trap === null) return;
     this.hasTrapped = true;
     this.#note({ what: "vm", state: "trapped", boot: this.token.id, why: result.trap.why });
+    this.#note({ what: "alert", code: "guest-trapped", detail: result.trap.why });
   }
 
   #note(note: PoolNote): void {

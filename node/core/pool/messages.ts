@@ -32,6 +32,8 @@ export interface Token {
 export interface LiveHost {
   readonly host: HostId;
   readonly peers: readonly HostId[];
+  /** The VMs that must not start on it now. Absent if there are none. */
+  readonly barred?: readonly VmId[];
 }
 
 export interface Ownership {
@@ -42,7 +44,7 @@ export interface Ownership {
   readonly token: Token | null;
 }
 
-export interface StorageHeartbeat {
+export interface StorageHeartbeat extends Pick<LiveHost, "barred"> {
   readonly kind: "storage-heartbeat";
   readonly sentAt: Instant;
   /**

@@ -25,6 +25,8 @@ export interface PlannedVm {
   readonly vm: VmId;
   readonly memoryPages: number;
   readonly priority: Priority;
+  /** Hosts on which it must not start. */
+  readonly barredFrom?: readonly HostId[];
 }
 
 export type Placement = ReadonlyMap<VmId, HostId>;
@@ -133,11 +135,14 @@ function byMostFreeMemory(freeMemory: FreeMemory): readonly HostId[] {
 function pack(vms: readonly PlannedVm[], freeMemory: FreeMemory): Map<VmId, HostId> | null {
   const [largest, ...rest] = vms.toSorted((left, right) => right.memoryPages - left.memoryPages);
   if (largest === undefined) return new Map();
-  const tried = new Set<number>();
+  const tried = new Set<string>();
   for (const host of byMostFreeMemory(freeMemory)) {
     const free = freeMemory.get(host) ?? 0;
-    if (free < largest.memoryPages || tried.has(free)) continue;
-    tried.add(free);
+    if (free < largest.memoryPages || largest.barredFrom?.includes(host) === true) continue;
+    // Hosts with the same free memory and the same bars are interchangeable.
+    const kind = [free, ...rest.map(({ barredFrom }) => barredFrom?.includes(host))].join();
+    if (tried.has(kind)) continue;
+    tried.add(kind);
     const packed = pack(rest, new Map(freeMemory).set(host, free - largest.memoryPages));
     if (packed !== null) return packed.set(largest.vm, host);
   }

@@ -7,7 +7,7 @@
 import type { HostId, VmId } from "../identity.ts";
 import type { Instant } from "../units.ts";
 import type { PoolConfig, PoolNote } from "./contract.ts";
-import type { Ownership } from "./messages.ts";
+import type { PoolState } from "./messages.ts";
 import { failuresTolerated, nextStart, type Pool } from "./planner.ts";
 import { type PoolTiming, poolTiming } from "./timing.ts";
 
@@ -31,7 +31,8 @@ export class Restarts {
   }
 
   /** The VM that this host should claim now, if any. */
-  nextClaim(vms: readonly Ownership[], members: readonly HostId[], now: Instant): VmId | null {
+  nextClaim(state: PoolState, members: readonly HostId[], now: Instant): VmId | null {
+    const { vms } = state;
     for (const { vm, owner, token } of vms) {
       if (owner !== null) this.#stoppedSince.delete(vm);
       else if (!this.#stoppedSince.has(vm)) {
@@ -39,7 +40,7 @@ export class Restarts {
         if (token !== null) this.#report({ what: "suspect", vm, why: `no host holds ${vm}` });
       }
     }
-    const next = this.#planNextStart(vms, members);
+    const next = this.#planNextStart(state, members);
     if (next?.host !== this.#host) return null;
     const isFirstStart =
       members.length < this.#config.hosts.length && vms.every(({ token }) => token === null);
@@ -54,10 +55,12 @@ export class Restarts {
   }
 
   #planNextStart(
-    vms: readonly Ownership[],
+    { vms, slots }: PoolState,
     members: readonly HostId[],
   ): ReturnType<typeof nextStart> {
-    const input = `${members.join()} ${vms.map(({ owner }) => owner).join()}`;
+    const barredFrom = (vm: VmId): readonly HostId[] =>
+      slots.filter(({ barred }) => barred?.includes(vm)).map(({ host }) => host);
+    const input = JSON.stringify([members, vms.map(({ vm, owner }) => [owner, barredFrom(vm)])]);
     if (this.#plan?.input === input) return this.#plan.next;
     const pool: Pool = {
       hosts: this.#config.hosts.filter(({ host }) => members.includes(host)),
@@ -69,7 +72,8 @@ export class Restarts {
     if (this.#isReporting) {
       this.#report({ what: "pool", members, tolerates: failuresTolerated(pool) });
     }
-    this.#plan = { input, next: nextStart(pool) };
+    const withBars = pool.vms.map((vm) => ({ ...vm, barredFrom: barredFrom(vm.vm) }));
+    this.#plan = { input, next: nextStart({ ...pool, vms: withBars }) };
     return this.#plan.next;
   }
 }

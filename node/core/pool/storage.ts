@@ -48,10 +48,11 @@ export class Storage implements PoolCore {
 
   #onHeartbeat(
     host: HostId,
-    { sentAt, hasLease, peers, claims }: StorageHeartbeat,
+    { sentAt, hasLease, peers, barred, claims }: StorageHeartbeat,
     now: Instant,
   ): void {
-    if (hasLease) this.#liveHosts.set(host, { slot: { host, peers }, at: now });
+    if (hasLease)
+      this.#liveHosts.set(host, { slot: { host, peers, ...(barred && { barred }) }, at: now });
     else this.#liveHosts.delete(host);
     const slots = [...this.#liveHosts.values()]
       .filter(({ at }) => now - at < this.#timing.timeout)

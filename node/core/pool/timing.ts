@@ -30,6 +30,8 @@ export function poolTiming(timeout: Milliseconds) {
     fenceDelay: 3 * heartbeat,
     /** Delays a restart, so that hosts which failed together are planned for together. */
     restartDelay: 2 * heartbeat,
+    /** How long a host leaves a VM to the others after its guest first fails there. */
+    guestBackOff: 2 * timeout,
     /** How long the first start of a VM waits for missing hosts. */
     joinTimeout: 8 * timeout,
   };

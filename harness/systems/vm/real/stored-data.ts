@@ -71,7 +71,7 @@ export function refuseOtherLevel(
   if (other === undefined) return;
   const level = other === STORAGE ? "1" : "2 or 3";
   throw new HarnessError("BAD_DISK", `${diskOf(other)} holds a VM at Level ${level}`, {
-    hint: "Nothing was changed. Start at that level and run `faultline level vm1 <level>`, or move that data away.",
+    hint: "Nothing was changed. Start at that level, or choose another data folder. Only a WebAssembly guest can then change to or from Level 1 with its data.",
   });
 }
 

@@ -3,6 +3,14 @@ import type { Mutation } from "./mutation.ts";
 
 export const POOL_MUTATIONS: readonly Mutation[] = [
   {
+    name: "pool: a failing guest restarts on the same host",
+    rule: "HA11",
+    beyondPlans: { why: "It loses no data", suite: "suites/node/core/pool/failing-guest.test.ts" },
+    edits: [
+      { file: "node/core/pool/guest-failures.ts", find: "now < backOff.until", replace: "now < 0" },
+    ],
+  },
+  {
     name: "pool storage accepts a stale fencing token",
     rule: "HA3",
     edits: [
