@@ -16,7 +16,13 @@ import { reopenSession, withdrawFromService } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isPersistingTransition, noteOperator, syncedSession } from "../state/context.ts";
+import {
+  isDetached,
+  isPersistingTransition,
+  isRedirected,
+  noteOperator,
+  syncedSession,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
@@ -27,8 +33,24 @@ export function endMoveIfCut(host: HostState): void {
   if (host.move.handover === null && !host.move.isDraining) return;
   // The next handshake shows whether the peer took the VM.
   if (syncedSession(host) !== null || host.shadow?.isAwaitingTakeover === true) return;
+  if (isDetached(host) && isRedirected(host)) return;
   markCoverage(host, "move-cut");
   endMove(host, "the session with the peer ended: try again");
+}
+
+/**
+ * Moves a VM that runs on the standalone peer's disk (rule P46).
+ * The peer boots as soon as no session says that the VM uses its disk.
+ */
+export function leaveWithoutDiskIfDue(host: HostState): void {
+  const { vm, move } = host;
+  const op = move.handover?.op ?? null;
+  if (op === null || !isDetached(host) || !isRedirected(host)) return;
+  if (vm.kind !== "running" || !isQuiescent(host, vm)) return;
+  move.endHandover();
+  stopVm(host, op);
+  noteOperator(host, op, "done", "the peer has the VM and its only current copy");
+  if (op === "drain") withdrawFromService(host, DRAINED);
 }
 
 /** Timeout of a live migration, in milliseconds. */

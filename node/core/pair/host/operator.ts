@@ -35,9 +35,11 @@ import { stopVm } from "../session/stop-vm.ts";
 import { persistBothSlots, persistMetadata } from "../state/commits.ts";
 import {
   alert,
+  hasOwnDisk,
   isDetached,
   isHalted,
   isPersistingTransition,
+  isRedirected,
   noteOperator,
   syncedSession,
 } from "../state/context.ts";
@@ -63,6 +65,8 @@ export function onCommand(host: HostState, command: OperatorCommand): void {
 /** @returns why the command is refused, or null */
 function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
+  if (needsNoDisk(host, command.op))
+    return host.move.handover === null || command.op === "undrain" ? null : ALREADY_MOVING;
   if (!host.disk.isGood) return "the disk is dead";
   if (isDetached(host) && command.op !== "force-boot")
     return "the disk is being resynced: try again";
@@ -98,6 +102,17 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
   }
 }
 
+const ALREADY_MOVING = "the VM is being moved already";
+
+/** The peer is standalone already, so leaving the VM to it persists nothing here (rule P46). */
+function needsNoDisk(host: HostState, op: PairCommand["op"]): boolean {
+  const { session } = host;
+  if (!host.traits.readsDisk || hasOwnDisk(host)) return false;
+  if (op === "undrain") return host.eligibility.barred?.why === DRAINED || isBeingDrained(host);
+  if (session.kind !== "open" || isPeerWithoutSwitch(host, session)) return false;
+  return (op === "drain" || op === "switch-over") && isDetached(host) && isRedirected(host);
+}
+
 function refusalOfMove(host: HostState): string | null {
   const session = syncedSession(host);
   if (session === null) return REFUSALS.noPeer;
@@ -105,7 +120,7 @@ function refusalOfMove(host: HostState): string | null {
     return "the copies differ";
   if (isPeerWithoutSwitch(host, session))
     return "no switch reaches the peer: the VM's clients would lose it";
-  if (host.move.handover !== null || host.move.isDraining) return "the VM is being moved already";
+  if (host.move.handover !== null || host.move.isDraining) return ALREADY_MOVING;
   return null;
 }
 
@@ -194,6 +209,7 @@ function isBeingDrained(host: HostState): boolean {
 function isLiveMovePossible(host: HostState): boolean {
   const { vm } = host;
   const { level } = host.protection;
+  if (isDetached(host)) return false;
   if (vm.kind === "running" && vm.lockstep !== null) return true;
   return level === 3 && peerIncompatibility(host) === null;
 }

@@ -23,7 +23,13 @@ import { sendMapsIfDue } from "../authority/split-brain.ts";
 import { suspectIfDue } from "../authority/suspect.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
-import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldBootIfDue } from "../guest/handover.ts";
+import {
+  endMoveIfCut,
+  handOverIfDue,
+  leaveIfDue,
+  leaveWithoutDiskIfDue,
+  yieldBootIfDue,
+} from "../guest/handover.ts";
 import { leaveSilentLanIfDue } from "../guest/lan.ts";
 import { answerReadsIfDue } from "../guest/reads.ts";
 import { feedInput, releaseOutput } from "../guest/run.ts";
@@ -117,6 +123,7 @@ function resync(host: HostState): void {
 
 /** Every step that leaves the boot to the peer precedes this host's own boot. */
 function placeVm(host: HostState): void {
+  leaveWithoutDiskIfDue(host);
   endMoveIfCut(host);
   leaveSilentLanIfDue(host);
   handOverIfDue(host);

@@ -63,3 +63,19 @@ await t.test("the source of a long resync knows that its target has stepped down
   const steps = [{ ...SWAP, replace: false }];
   t.same((await run(steps, { ...SETTINGS, topology, expect: UNNOTICED })).problems, []);
 });
+
+for (const [state, atMs] of [
+  ["has failed", timeOf("copy") - 600],
+  ["is being resynced", timeOf("copy")],
+] as const) {
+  await t.test(`an operator moves the guest off a host whose disk ${state}`, async (t) => {
+    const undrain = { atMs: atMs + 2_500, operator: "undrain", on: "a" };
+    for (const steps of [
+      [{ atMs, operator: "switch-over", on: "a" }],
+      [{ atMs, operator: "drain", on: "a" }, undrain],
+    ]) {
+      const expect = { boots: 1, maxDowntimeMs: 1_000 };
+      t.same((await run([SWAP, ...steps], { ...SETTINGS, expect })).problems, []);
+    }
+  });
+}
