@@ -25,7 +25,7 @@ export interface DrFigures {
   readonly promotions: readonly Promotion[];
   /** When the alert `dr-copy-stale` was first raised. Absent if it was not. */
   readonly staleAtMs?: number;
-  /** The highest lag of each 250 ms. Percentiles cover the baseline, `max` the first epoch. */
+  /** The highest lag of each 250 ms. Percentiles cover the baseline, `max` the faults too. */
   readonly lagMs: {
     readonly n: number;
     readonly p50: number | null;
@@ -47,6 +47,8 @@ export interface DrStatus {
   readonly link: string;
   /** Age of the oldest write that the replica has not confirmed. Null: no report in this epoch. */
   readonly lagMs: number | null;
+  /** Nothing was confirmed since the cluster started on its stored disks, so the lag may be higher. */
+  readonly isLagLowerBound?: true;
   /** Files with the unshipped writes of a replaced site. */
   readonly saved: readonly string[];
 }

@@ -276,7 +276,13 @@ interface ComponentFields {
 }
 
 interface DrEvents {
-  "dr-role": { site: "primary" | "recovery"; role: string; epoch: number; isForced: boolean };
+  "dr-role": {
+    site: "primary" | "recovery";
+    role: string;
+    epoch: number;
+    isForced: boolean;
+    parentEpoch: number;
+  };
   "dr-lag": {
     epoch: number;
     link: "disconnected" | "catching-up" | "streaming";
@@ -284,6 +290,8 @@ interface DrEvents {
     worstMs: number;
     isKnown: boolean;
     clockMs: number;
+    /** Simulator only: when the last batch that the replica has committed left its source. */
+    copyAtUs?: number;
   };
   "dr-saved": { file: string; blocks: number };
   "dr-synced": { differing: number; written: number };

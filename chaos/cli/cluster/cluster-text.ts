@@ -237,7 +237,8 @@ function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus)
 function drLines(dr: DrStatus | undefined): readonly string[] {
   if (dr === undefined) return [];
   const { sites, epoch, link, lagMs, active, saved } = dr;
-  const lag = lagMs === null ? "" : `, ${active === null ? "last " : ""}lag ${lagMs} ms`;
+  const bound = dr.isLagLowerBound === true ? "at least " : "";
+  const lag = lagMs === null ? "" : `, ${active === null ? "last " : ""}lag ${bound}${lagMs} ms`;
   return [
     `  sites       primary ${sites.primary}, recovery ${sites.recovery} (epoch ${epoch})`,
     `  DR copy     ${link}${lag}`,

@@ -2,8 +2,10 @@
  * Checks a scenario's `expect` section against the run's record: the number of boots, the alerts,
  * the kind of resync and so on. `checkExpectations` combines them into the check `expectations`.
  */
+
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
+import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import { CONCERNS } from "../../../harness/record/excuse.ts";
 import {
@@ -70,7 +72,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
     ...count("failed or indeterminate operations", unserved, () => fail + info),
     ...judgeMismatches(mismatches, later),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
-    ...(expect.alerts ?? []).map((code) => checkAlert(later, code)),
+    ...(expect.alerts ?? []).map((code) => checkAlert(events, code, first.at)),
     ...idle,
     ...instants,
   ];
@@ -134,8 +136,11 @@ function resetsIn(events: readonly RunEvent[]): number {
   return counts.reduce((sum, sessions) => sum + sessions, 0);
 }
 
-function checkAlert(events: readonly RunEvent[], code: string): Found {
-  const isRaised = events.some((event) => event.what === "alert" && event.code === code);
+function checkAlert(events: readonly RunEvent[], code: string, from: Micros): Found {
+  const isRaised =
+    code === COPY_STALE
+      ? staleAt(events, from, events.at(-1)?.at ?? from) !== null
+      : eventsNamed(events, "alert").some((alert) => alert.at >= from && alert.code === code);
   return isRaised
     ? { verdict: "pass", why: `alert ${code} was raised` }
     : { verdict: "fail", why: `no alert ${code} was raised` };

@@ -6,7 +6,8 @@
  * With a recovery site, the writes within the replication lag are held by only one site.
  */
 
-import { eventsNamed, isEvent } from "../../record/events.ts";
+import { lagSamples } from "../../record/dr-lag.ts";
+import { isEvent } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
 import { partitionPoint } from "../stats.ts";
@@ -49,12 +50,10 @@ export function exposedWrites(
     total += change;
     peak = Math.max(peak, total);
   }
-  const atOneSite = eventsNamed(events, "dr-lag")
-    .filter(({ at }) => at <= to)
-    .map(({ at, lagMs = 0 }) => ({
-      at,
-      writes: countUntil(writes, at) - countUntil(writes, at - lagMs * 1_000),
-    }));
+  const atOneSite = lagSamples(events, to).map(({ at, lagMs }) => ({
+    at,
+    writes: countUntil(writes, at) - countUntil(writes, at - lagMs * 1_000),
+  }));
   for (const point of atOneSite) peak = Math.max(peak, point.writes);
   return { byHost, atOneSite, peak, hasUncounted };
 }

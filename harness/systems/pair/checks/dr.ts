@@ -1,16 +1,17 @@
 /**
  * Checks a run with a disaster recovery (DR) site, which keeps an asynchronous copy. It runs the
- * check `consistent-prefix`, and adds the replication lag and the RPO to the verdict.
+ * checks `consistent-prefix` and `lag-bound`, and adds the lag and the RPO to the verdict.
  */
 
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
+import { checkLagBound } from "../../../check/dr/lag-bound.ts";
 import { withGivenUp } from "../../../check/loss.ts";
 import { type AnyOperation, allOperationsOf, phaseStart } from "../../../check/operations.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
 import { summarize } from "../../../check/stats.ts";
 import { guardChecker, notJudged } from "../../../check/verdict.ts";
-import { eventsNamed } from "../../../record/events.ts";
+import { lagSamples, staleAt } from "../../../record/dr-lag.ts";
 import type { CheckResult, VerdictDocument } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 
@@ -27,28 +28,30 @@ export function checkDr(record: VmRecord): DrFindings {
   const { spec, lines, events, watchedTo } = record;
   const none: DrFindings = { checks: [], figures: (lost) => ({ lost }) };
   if (spec.dr === undefined) return none;
+  const from = phaseStart(lines, "calm") ?? 0;
+  const to = watchedTo ?? from;
   const budget = searchBudgetOf(record);
   const { check, figures } = guardChecker("consistent-prefix", () => {
-    const from = phaseStart(lines, "calm") ?? 0;
     const { n, p50, p95 } = summarize(lagsBetween(events, from, phaseStart(lines, "fault") ?? 0));
-    // After a disaster the lag of the reverse direction only says how long the run went on.
-    const firstEpoch = eventsNamed(events, "dr-lag").filter((event) => event.epoch === 1);
-    const { max } = summarize(lagsBetween(firstEpoch, from, watchedTo ?? from));
+    const samples = lagSamples(events, to).filter(({ at }) => at > from);
+    const { max } = summarize(samples.map(({ worstMs }) => worstMs));
+    const operations = allOperationsOf(lines);
     return {
-      ...checkConsistentPrefix(allOperationsOf(lines), events, budget),
+      ...checkConsistentPrefix(operations, events, budget),
+      lagChecks: record.isSimulated === true ? [checkLagBound(operations, events)] : [],
       lagMs: { n, p50, p95, max },
     };
   });
   if (figures === null) return { ...none, checks: [check] };
-  const { surviving, promotions, lagMs } = figures;
+  const { surviving, promotions, lagMs, lagChecks } = figures;
   const rpoMs = Math.max(0, ...promotions.map((promotion) => promotion.rpoMs));
-  const stale = events.find((event) => event.what === "alert" && event.code === "dr-copy-stale");
+  const stale = staleAt(events, from, to);
   const isUnexamined = check.verdict === "pass" && promotions.length === 0;
   return {
-    checks: [isUnexamined ? notJudged(check.name, check.why) : check],
+    checks: [isUnexamined ? notJudged(check.name, check.why) : check, ...lagChecks],
     surviving,
     figures: (lost) => ({
-      dr: { promotions, lagMs, ...(stale === undefined ? {} : { staleAtMs: stale.at / 1_000 }) },
+      dr: { promotions, lagMs, ...(stale === null ? {} : { staleAtMs: stale / 1_000 }) },
       lost: withGivenUp(lost, figures.lost, rpoMs),
     }),
   };

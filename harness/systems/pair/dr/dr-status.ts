@@ -4,9 +4,10 @@
  */
 
 import { type DrSiteName, type DrStatus, RECOVERY_HOST } from "../../../record/dr.ts";
+import { type LagSample, LagTracker } from "../../../record/dr-lag.ts";
 import { eventFold } from "../../../record/event-fold.ts";
 import { isEvent } from "../../../record/events.ts";
-import type { Micros, RunEvent } from "../../../record/types.ts";
+import type { RunEvent } from "../../../record/types.ts";
 
 interface Holder {
   readonly host: string;
@@ -14,26 +15,42 @@ interface Holder {
   readonly epoch: number;
 }
 
-interface Folded extends Omit<DrStatus, "active" | "sites">, Record<DrSiteName, Holder | null> {
-  /** The replica has every write up to this time. */
-  readonly confirmedAt: Micros | null;
+interface Folded
+  extends Pick<DrStatus, "epoch" | "link" | "saved">,
+    Record<DrSiteName, Holder | null> {
+  readonly tracker: LagTracker;
+  /** The latest sample of this epoch. */
+  readonly lag: LagSample | null;
   /** The host of the pair on which the VM last started, while it runs there. */
   readonly newestHost: string | null;
 }
 
 const SITES = ["primary", "recovery"] as const;
-const NEW_EPOCH = { link: "disconnected", lagMs: null, confirmedAt: null } as const;
+const NEW_EPOCH = { link: "disconnected", lag: null } as const;
 
 const fold = eventFold<Folded>(
-  () => ({ ...NEW_EPOCH, epoch: 0, primary: null, recovery: null, saved: [], newestHost: null }),
+  () => ({
+    ...NEW_EPOCH,
+    epoch: 0,
+    primary: null,
+    recovery: null,
+    saved: [],
+    newestHost: null,
+    tracker: new LagTracker(),
+  }),
   take,
 );
 
 const isEnd = (event: RunEvent): boolean =>
   event.what === "exit" || (event.what === "vm" && event.state === "stopped");
 
-/** A host that wakes from a pause after a failover reports a stale role until it stops its VM. */
 function take(state: Folded, event: RunEvent): Folded {
+  const lag = state.tracker.take(event);
+  return takeRole(lag?.epoch === state.epoch ? { ...state, lag } : state, event);
+}
+
+/** A host that wakes from a pause after a failover reports a stale role until it stops its VM. */
+function takeRole(state: Folded, event: RunEvent): Folded {
   const host = String(event.what === "exit" ? event.process : event.source.split(" ")[1]);
   if (host === RECOVERY_HOST) return takeFrom(host, state, event);
   if (event.what === "vm" && event.state === "ready") return { ...state, newestHost: host };
@@ -54,11 +71,7 @@ function takeFrom(host: string, state: Folded, event: RunEvent): Folded {
   if (isEnd(event)) return { ...state, [site]: null, link: "disconnected" };
   if (event.what === "dr-synced") return { ...state, link: "streaming" };
   if (!isEvent(event, "dr-lag") || event.epoch !== state.epoch) return state;
-  // A host that has just taken over cannot know how far behind the replica already was.
-  const reported = event.at - 1_000 * event.lagMs;
-  const confirmedAt = event.isKnown ? reported : (state.confirmedAt ?? reported);
-  const lagMs = Math.round((event.at - confirmedAt) / 1_000);
-  return { ...state, link: event.link, lagMs, confirmedAt };
+  return { ...state, link: event.link };
 }
 
 /** @param unloggedLag the latest lag report, which a live cluster keeps out of its log */
@@ -67,11 +80,12 @@ export function drStatusOf(
   unloggedLag: RunEvent | null = null,
 ): DrStatus {
   const state = unloggedLag === null ? fold(bed) : take(fold(bed), unloggedLag);
-  const { epoch, link, lagMs, saved } = state;
+  const { epoch, link, lag, saved } = state;
   const roleOf = (holder: Holder | null): string =>
     holder?.role === "active" && holder.epoch < epoch ? "stale" : (holder?.role ?? "down");
   const sites = { primary: roleOf(state.primary), recovery: roleOf(state.recovery) };
   const site = SITES.find((name) => sites[name] === "active");
   const active = site === undefined ? null : { site, host: state[site]?.host ?? "" };
-  return { epoch, active, sites, link, lagMs, saved };
+  const status = { epoch, active, sites, link, lagMs: lag?.lagMs ?? null, saved };
+  return lag?.isLowerBound === true ? { ...status, isLagLowerBound: true } : status;
 }

@@ -35,6 +35,7 @@ import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
 import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
 import { UNWATCHED, type Watch } from "../invariants/watch.ts";
 import { drConfigOf, HOSTS, pairMembersOf, recoveryHostsOf } from "../members.ts";
+import { withCopyAge } from "./copy-age.ts";
 import { type MakeCore, metered } from "./core.ts";
 import { joinWan } from "./host-ends.ts";
 import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
@@ -139,7 +140,8 @@ function buildVms(
     const meter = new DivergenceMeter(names, (sample) =>
       world.log.report("harness", "divergence", sample),
     );
-    const makeCore = metered(options.makeCore, meter, () => world.clock.now());
+    const now = (): number => world.clock.now();
+    const makeCore = metered(withCopyAge(options.makeCore, now), meter, now);
     for (const name of names) {
       const isPaired = topology.hosts.includes(name);
       const config = {
