@@ -157,6 +157,10 @@ export class ClusterService implements LiveContext {
     return turn;
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   stop(): void {
     this.#isStopped = true;
   }

@@ -12,6 +12,7 @@ import { HEALTH_FILE } from "../../harness/bed/compose/layout.ts";
 import { requirePosix } from "../../harness/bed/local/requirements.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
+import type { Micros } from "../../harness/record/types.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
@@ -23,6 +24,7 @@ import {
 } from "../../harness/systems/vm/real/stored-data.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
+import { STALE_LAG_MS } from "../../node/core/dr/site.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { plainHosts } from "../../reports/trace/columns.ts";
 import { faultsOf } from "../faults/custom.ts";
@@ -33,7 +35,7 @@ import { parseClusterSpec } from "../plan/topology.ts";
 import { vmEntries } from "../plan/vms.ts";
 import { describeHosts, isServed } from "../run/timeline/converge.ts";
 import { redundantWithinMs } from "../run/timeline/spans.ts";
-import { checkName, clusterFolder, refuseTaken } from "./control/cluster-file.ts";
+import { checkName, clusterFolder, noteStarting, refuseTaken } from "./control/cluster-file.ts";
 import { keepLogs } from "./logs.ts";
 import { patienceFor } from "./patience.ts";
 import { ClusterService } from "./service.ts";
@@ -72,6 +74,8 @@ type Use = (service: ClusterService, spec: ClusterSpec) => Promise<void>;
 const STATUS_HINT = "`faultline status` shows why, and what to run.";
 const POOL_HINT = "Start the pool's containers with `docker compose --profile pool up -d --wait`.";
 const HEALTH_POLL_MS = 100;
+/** Most clusters are redundant this soon after they serve, and then take no command before. */
+const USUAL_CATCH_UP_US = 3_000_000;
 const SEEDS = 1_000_000;
 
 /**
@@ -109,7 +113,7 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
     host.onProgress("starting a pair: the pool's flags apply only at --level 1");
   }
   for (let start: Start = options; ; ) {
-    const next = await runCluster(start, host, use);
+    const next = await runAnnounced(start, host, use);
     if (next === null || host.signal.aborted) return;
     try {
       const migration = systemOf(specOf(next.level === 1 ? next : start, 0)).vms?.migration;
@@ -138,6 +142,35 @@ function requireSameVm(options: UpOptions, level: Level): void {
   systemOf(pool).vms?.migration?.requireSameVm(pool, specOf({ ...options, level }, 0));
 }
 
+/** Runs a cluster. Until it is up, other commands show its latest progress. */
+function runAnnounced(
+  options: Start,
+  host: UpEnvironment,
+  use: Use,
+): ReturnType<typeof runCluster> {
+  const { name } = options;
+  const folder = clusterFolder(resolve(host.cwd, options.out));
+  checkName(name);
+  refuseTaken(folder, name);
+  // Bad options are refused before anything is written.
+  specOf(options, 0);
+  noteStarting(folder, name, "its processes are being launched");
+  let isStarting = true;
+  const onProgress = (line: string): void => {
+    if (isStarting) noteStarting(folder, name, line);
+    host.onProgress(line);
+  };
+  const endStart = (): void => {
+    if (isStarting) noteStarting(folder, name, null);
+    isStarting = false;
+  };
+  const useOnceUp: Use = (service, spec) => {
+    endStart();
+    return use(service, spec);
+  };
+  return runCluster(options, { ...host, onProgress }, useOnceUp).finally(endStart);
+}
+
 /** @returns the next start, if a level change stopped the cluster */
 async function runCluster(
   options: Start,
@@ -148,8 +181,6 @@ async function runCluster(
   const { cwd, env, signal, onProgress, onError } = host;
   const root = resolve(cwd, options.out);
   const folder = clusterFolder(root);
-  checkName(name);
-  refuseTaken(folder, name);
   // A restarted controller must write the same process files, or the hosts would restart too.
   const seed = controller ? 1 : randomInt(SEEDS);
   const stored = data === undefined ? {} : storedVolume(resolve(cwd, data), options);
@@ -177,12 +208,8 @@ async function runCluster(
   };
   const closeLogs = keepLogs(rig, runDir);
   try {
-    const isUp = await rig.waitFor(
-      () => signal.aborted || rig.isRedundant() || isDegraded(rig),
-      rig.now() + 1_000 * redundantWithinMs(spec),
-    );
-    const hint = options.level === 1 && controller ? POOL_HINT : STATUS_HINT;
-    if (!isUp) onProgress(`not redundant: ${plainHosts(describeHosts(rig))}. ${hint}`);
+    const deadline = rig.now() + 1_000 * redundantWithinMs(spec);
+    await untilCommandsAreDue(rig, signal, deadline);
     if (signal.aborted) return null;
     // Starting hosts answer pings late, so the first calibration can leave the links too short.
     await rig.real.calibrate();
@@ -200,14 +227,47 @@ async function runCluster(
       failureTimeoutMs: systemOf(spec).vms?.failureTimeoutMs(spec),
       onError,
     });
-    if (controller) reportHealthOnceServed(rig);
-    await use(service, spec).finally(() => service.close());
+    await untilUp(service, options, host, deadline)
+      .then((isUp) => (isUp ? use(service, spec) : undefined))
+      .finally(() => service.close());
     return next;
   } finally {
     const left = await rig.teardown();
     closeLogs();
     if (left.length > 0) onError(`could not stop: ${left.join("; ")}`);
   }
+}
+
+const isSettled = (rig: Rig): boolean => rig.isRedundant() || isDegraded(rig);
+
+/** A cluster that serves must take commands, however long its copies need to catch up. */
+async function untilCommandsAreDue(rig: Rig, signal: AbortSignal, deadline: Micros): Promise<void> {
+  const isOver = (): boolean => signal.aborted || isSettled(rig);
+  if (await rig.waitFor(() => isOver() || isServed(rig), deadline))
+    await rig.waitFor(isOver, rig.now() + USUAL_CATCH_UP_US);
+}
+
+/** Waits for redundancy, but not for a stored backlog of the recovery site. False if stopped. */
+async function untilUp(
+  service: ClusterService,
+  { level, controller }: UpOptions,
+  { signal, onProgress }: UpEnvironment,
+  deadline: Micros,
+): Promise<boolean> {
+  const { rig } = service;
+  const isStopped = (): boolean => signal.aborted || service.isStopped;
+  const hasBacklog = (): boolean => {
+    const dr = rig.drStatus?.();
+    return dr?.isLagLowerBound === true && (dr.lagMs ?? 0) > STALE_LAG_MS && isServed(rig);
+  };
+  const isOver = (): boolean => isStopped() || isSettled(rig) || hasBacklog();
+  if (!isOver() && isServed(rig))
+    onProgress("serving, and waiting for redundancy: `faultline status` shows the progress");
+  const hint = level === 1 && controller ? POOL_HINT : STATUS_HINT;
+  if (!(await rig.waitFor(isOver, deadline)))
+    onProgress(`not redundant: ${plainHosts(describeHosts(rig))}. ${hint}`);
+  if (controller) reportHealthOnceServed(rig);
+  return !isStopped();
 }
 
 /** The cluster serves but a host is down or unreachable, so waiting for redundancy is pointless. */

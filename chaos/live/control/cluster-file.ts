@@ -6,6 +6,7 @@
  */
 
 import {
+  existsSync,
   mkdirSync,
   readdirSync,
   readlinkSync,
@@ -138,6 +139,7 @@ export function findCluster(folder: string, name: string | null): ClusterFile {
       hint: "Say which one you mean with --cluster <name>.",
     });
   }
+  refuseStarting(folder, name);
   const what = name === null ? "no cluster runs" : `no cluster named ${name} runs`;
   const others = running === "" ? "" : `; there is ${running}`;
   throw new HarnessError("NO_CLUSTER", `${what}${others}`, {
@@ -145,11 +147,42 @@ export function findCluster(folder: string, name: string | null): ClusterFile {
   });
 }
 
+const STARTING_SUFFIX = ".starting";
+const startingFile = v.object({
+  ...v.pick(clusterFile, ["name", "pid", "pidNamespace"]).entries,
+  progress: v.string(),
+});
+
+/** Tells other commands what a cluster that takes no requests yet is doing. Null ends that. */
+export function noteStarting(folder: string, name: string, progress: string | null): void {
+  const path = join(folder, name + STARTING_SUFFIX);
+  if (progress === null) {
+    rmSync(path, { force: true });
+    return;
+  }
+  makeFolder(folder);
+  const file = { name, pid: process.pid, pidNamespace: ownNamespace(), progress };
+  writeFileSync(`${path}.${file.pid}`, JSON.stringify(file));
+  renameSync(`${path}.${file.pid}`, path);
+}
+
+function refuseStarting(folder: string, name: string | null): void {
+  const schema = v.pipe(v.string(), v.parseJson(), startingFile);
+  const files = existsSync(folder) ? readdirSync(folder) : [];
+  for (const file of files.filter((file) => file.endsWith(STARTING_SUFFIX))) {
+    const { success, output } = v.safeParse(schema, readOrEmpty(join(folder, file)));
+    if (!success || !mayBeAlive(output) || (name ?? output.name) !== output.name) continue;
+    throw new HarnessError("NO_CLUSTER", `${output.name} is starting: ${output.progress}`, {
+      hint: "Try again shortly. It takes commands once its VM serves.",
+    });
+  }
+}
+
 function ownNamespace(): string | undefined {
   return process.platform === "linux" ? readlinkSync("/proc/self/ns/pid") : undefined;
 }
 
-function mayBeAlive({ pid, pidNamespace }: ClusterFile): boolean {
+function mayBeAlive({ pid, pidNamespace }: Pick<ClusterFile, "pid" | "pidNamespace">): boolean {
   if (pidNamespace !== undefined && pidNamespace !== ownNamespace()) return true;
   try {
     process.kill(pid, 0);
