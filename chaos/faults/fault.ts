@@ -129,6 +129,8 @@ export interface Proof {
   readonly hasBitten: boolean;
   /** What was checked and found, with counts. */
   readonly why: string;
+  /** A move between the sites has neither completed nor been refused yet. */
+  readonly isInProgress?: true;
 }
 
 /** An injected fault. */

@@ -64,6 +64,8 @@ function refusalOfDrain(target: string, { vms = [], now }: ClusterStatus): Outco
 const WAIT_FOR_PEER = "`faultline status` shows what the peer lacks. Try again once it is in sync.";
 
 function nextStep({ fault, target, proof }: FaultView, vm: string): string {
+  if (proof?.isInProgress === true)
+    return "It continues without this command. `faultline status` shows the lag and the active site.";
   const resolve = "Run `faultline resolve --keep <host>`.";
   const forceBoot = `To accept that, run \`faultline force-boot ${target} --damaged\`.`;
   const steps: Readonly<Record<keyof typeof REFUSALS, string>> = {
@@ -76,6 +78,7 @@ function nextStep({ fault, target, proof }: FaultView, vm: string): string {
     inconsistentCopy: forceBoot,
     restartedCopy: "To accept that, repeat the command with `--damaged`.",
     notReplicating: `To accept that, run \`faultline ${fault.replace("-", " ")} --force\`.`,
+    corruptReplica: "Restore the WAN, or repeat the command with `--damaged` to accept the loss.",
     noPeer: WAIT_FOR_PEER,
   };
   const names = Object.keys(steps) as (keyof typeof steps)[];

@@ -49,6 +49,7 @@ const wanFrame = variants<WanFrame>({
   sums: { seq: positive, epoch: count, first: uint32, sums },
   blocks: { seq: positive, blocks, end: oneOf("more", "partial", "commit", "final") },
   ack: { seq: positive },
+  resend: { seq: positive, lbas: numbers },
   release: { seq: positive },
 });
 
@@ -57,6 +58,7 @@ const copyRequest = variants<CopyRequest>({
   sums: { first: uint32, count },
   read: { lbas: numbers },
   stage: { blocks, slots: numbers, commit: orNull(shape({ ...origin, count })) },
+  discard: { lbas: numbers },
   assign: { to: shape<Assignment>(assignment), lineage: randomId },
 });
 

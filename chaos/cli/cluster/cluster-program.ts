@@ -57,8 +57,11 @@ const DR_MOVES = [
 ] as const;
 
 const DR_HELP = `
-Without --force the guest is stopped, its last writes are shipped, and it boots
-at the other site. Nothing is lost. Start the cluster with up --dr 80ms.`;
+Without --force the guest serves until the copy is verified and has caught up.
+It then boots at the other site. Nothing is lost. Start the cluster with
+up --dr 80ms.
+
+Exit status: 0 moved, 1 refused, 2 still in progress after 10 s.`;
 
 function addDr(program: Command, shell: Shell, end: End): void {
   const dr = program.command("dr").description("Fail over to the recovery site, or back.");
@@ -67,10 +70,12 @@ function addDr(program: Command, shell: Shell, end: End): void {
       .command(name)
       .description(description)
       .option("--force", "do not wait for the other site; unshipped writes are lost", false)
+      .option("--damaged", "with --force: accept a copy with corrupt blocks", false)
       .addHelpText("after", DR_HELP);
-    onCluster(move).action(async ({ force, ...options }) => {
+    onCluster(move).action(async ({ force, damaged, ...options }) => {
       const { operatorCommand } = await import("./operator-command.ts");
-      end(await operatorCommand({ operator: `dr-${name}`, force }, { ...options, host }, shell));
+      const fields = { operator: `dr-${name}`, force, damaged };
+      end(await operatorCommand(fields, { ...options, host }, shell));
     });
   }
 }

@@ -34,6 +34,7 @@ export async function operatorCommand(
     shell.out(
       `${hintLines(view.hint, shell.outScreen.width, placeOf(options, shell)).join("\n")}\n`,
     );
+  if (view.proof?.isInProgress === true) return EXIT_STATUS.unknown;
   return isDone ? STATUS.done : EXIT_STATUS.fail;
 }
 

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import type { Proof } from "../../faults/fault.ts";
 import { type AnyFault, FAULTS } from "../../faults/registry.ts";
 import { problemsOf } from "../../plan/problems.ts";
 import {
@@ -30,7 +31,7 @@ export interface FaultView {
   /** Null: lasts until it is healed. */
   readonly forMs: number | null;
   /** Evidence of its effect; null while it is too early to check. */
-  readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
+  readonly proof: Proof | null;
 }
 
 /** Timeout for an operator command. It allows for the boot that follows when a VM moves. */

@@ -5,6 +5,7 @@
  */
 
 import { ASKED } from "../../../harness/check/pair/choices.ts";
+import type { DrSiteName } from "../../../harness/record/dr.ts";
 import { eventsAfter } from "../../../harness/record/event-fold.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -26,7 +27,11 @@ export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveF
   if (!has(rig, "pair")) return unsupported(step.operator);
   checkVmTarget(scopeOfCommand(step.operator), step.vm, rig.topology);
   if (step.operator === "dr-failover" || step.operator === "dr-failback")
-    return promote({ op: step.operator, force: step.force ?? false }, step.on, rig);
+    return promote(
+      { op: step.operator, force: step.force ?? false, damaged: step.damaged },
+      step.on,
+      rig,
+    );
   const named = onVm(rig, step.vm);
   const target = resolveHost(step.on, named);
   return eachVm(named).length > 1
@@ -151,12 +156,19 @@ function proofOf(op: string, target: string, last: Answer | undefined): Proof {
   return { hasBitten: last.state === "done", why };
 }
 
+/** The site that this command promotes, while that site cannot take it. Otherwise null. */
+export function downSiteOf(op: string, rig: Rig): DrSiteName | null {
+  if (op !== "dr-failover" && op !== "dr-failback") return null;
+  const status = rig.drStatus?.();
+  const site = op === "dr-failover" ? "recovery" : "primary";
+  return status !== undefined && status.epoch > 0 && status.sites[site] === "down" ? site : null;
+}
+
 /** @throws HarnessError BAD_SCENARIO if the site to promote does not exist or is down */
 async function promote(command: DrCommand, on: string, rig: RigWith<"pair">): Promise<ActiveFault> {
   const { op } = command;
-  const status = rig.drStatus?.();
-  const site = op === "dr-failover" ? "recovery" : "primary";
-  if (status !== undefined && status.epoch > 0 && status.sites[site] === "down") {
+  const site = downSiteOf(op, rig);
+  if (site !== null) {
     const hint = "Run `faultline heal`, and wait until `faultline status` shows the site again.";
     throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
   }
@@ -167,16 +179,21 @@ async function promote(command: DrCommand, on: string, rig: RigWith<"pair">): Pr
     eventsAfter(rig.events(), before).find(
       (event) => event.what === "operator" && event.op === op && event.state !== "accepted",
     );
+  const hasExited = (): boolean =>
+    eventsAfter(rig.events(), before).some(
+      (event) => event.what === "exit" && event.process === target,
+    );
   return {
     target,
     at,
-    isSettled: () => outcome() !== undefined || !rig.alive(target),
+    isSettled: () => outcome() !== undefined || hasExited(),
     heal: () => Promise.resolve(),
     proof() {
       const { state, why } = outcome() ?? { state: null, why: null };
       if (state === "done") return { hasBitten: true, why: String(why) };
-      const pending = "not completed yet";
-      return { hasBitten: false, why: state === null ? pending : `refused: ${String(why)}` };
+      if (state !== null) return { hasBitten: false, why: `refused: ${String(why)}` };
+      if (hasExited()) return { hasBitten: false, why: `host ${target} exited during the move` };
+      return { hasBitten: false, isInProgress: true, why: "the move is in progress" };
     },
   };
 }

@@ -21,6 +21,7 @@ import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import type { Injection, Injections } from "./injections.ts";
+import { downSiteOf } from "./operate.ts";
 import type { Search } from "./search.ts";
 import { patienceUs } from "./spans.ts";
 import { createCondition } from "./waits.ts";
@@ -82,7 +83,7 @@ class Timeline {
     await this.#saveImages(0);
     for (const [index, step] of this.#plan.steps.entries()) {
       const number = index + 1;
-      let isReached = await this.#reach(step, start);
+      let isReached = (await this.#reach(step, start)) && (await this.#awaitSite(step));
       if (isReached && search !== undefined && step.when?.after === "recovered") {
         const whyOver = await search.beforeRound();
         if (whyOver !== null) return this.#skipFrom(index, whyOver);
@@ -110,6 +111,13 @@ class Timeline {
       else await this.#take(step, number);
     }
     await this.#wait(this.#plan.waitAfterMs);
+  }
+
+  /** A scenario's promotion waits for a site that is restarting. False if it stays down. */
+  async #awaitSite(step: PlanStep): Promise<boolean> {
+    const isUp = (): boolean => downSiteOf(nameOfStep(step), this.#rig) === null;
+    if (this.#plan.swarm || isUp()) return true;
+    return this.#injections.waitFor(isUp, this.#rig.now() + this.#patienceUs());
   }
 
   async #wait(ms = 0): Promise<void> {

@@ -132,5 +132,10 @@ export function checkConvergence(evidence: Evidence): CheckResult {
 
 function describeMissed({ number, step }: MissedStep): string {
   const { when } = step;
-  return `${number} (${nameOfStep(step)}) timed out waiting for "${when?.after ?? "its start time"}"`;
+  const name = nameOfStep(step);
+  const awaited = [
+    ...(when === null ? [] : [`"${when.after}"`]),
+    ...(name === "dr-failover" || name === "dr-failback" ? ["its site to be up"] : []),
+  ];
+  return `${number} (${name}) timed out waiting for ${awaited.join(" and ") || '"its start time"'}`;
 }

@@ -122,7 +122,7 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const read = only.flatMap(({ volume, lba }) =>
         readBlocks(reader, volumeOf(opened(), volume), [lba]),
       );
-      return { blocks: [], bad: read.filter(({ isBad }) => isBad) };
+      return { blocks: read.filter(({ isBad }) => !isBad), bad: read.filter(({ isBad }) => isBad) };
     },
 
     /** Reflects every op that was applied. */

@@ -17,6 +17,7 @@ import { atOnce } from "../turns.ts";
 import { BLOCK_SIZE, type Lba, SECTOR_SIZE } from "../units.ts";
 import type {
   Block,
+  BlockAddress,
   CopyReply,
   CopyRequest,
   Origin,
@@ -56,6 +57,8 @@ export interface CopyDevice {
   flush(): void;
 }
 
+type CopyReader = Pick<CopyDevice, "guestBlocks" | "peek">;
+
 /** Blocks that a task peeks at in its next turn. */
 export interface Needed {
   readonly volume: number;
@@ -82,7 +85,7 @@ const viewOf = (block: Uint8Array): DataView => new DataView(block.buffer, block
 
 export const drVolumeBlocks = (guestBlocks: number): number => firstSlot(guestBlocks) + guestBlocks;
 
-export function readRecord(device: CopyDevice): SiteRecord {
+export function readRecord(device: CopyReader): SiteRecord {
   return readJson<SiteRecord>(device, RECORD_LBA) ?? BLANK_RECORD;
 }
 
@@ -115,6 +118,7 @@ export function* serveInTurns(
 ): CopyTask<Found> {
   if (request.kind === "stage") yield* stage(device, request);
   if (request.kind === "assign") yield* assign(device, request);
+  if (request.kind === "discard") yield* discard(device, request);
   if (request.kind !== "read") return {};
   yield { volume: GUEST_VOLUME, lbas: request.lbas };
   const read = (lba: Lba): Uint8Array => new Uint8Array(device.peek(GUEST_VOLUME, lba) ?? ZEROS);
@@ -159,14 +163,48 @@ function* apply(device: CopyDevice, { count, dataEpoch, lineage }: JournalHeader
   if (record.dataEpoch !== dataEpoch)
     writeJson(device, RECORD_LBA, { ...record, dataEpoch, lineage });
   device.flush();
+  // Otherwise the next boot would read and apply a whole catch-up again.
+  if (count > SLOTS_PER_TURN) clearJournal(device);
+}
+
+function clearJournal(device: CopyDevice): void {
+  writeJson(device, HEADER_LBA, null);
+  device.flush();
+}
+
+/** Every committed batch has been applied, so the journal holds nothing that the copy needs. */
+function* discard(device: CopyDevice, { lbas }: Request<"discard">): CopyTask<void> {
+  const record = yield* loadRecord(device);
+  invariant(record.role === "replica", "only a replica has a journal");
+  clearJournal(device);
+  for (const lba of lbas) {
+    if (lba === RECORD_LBA) writeJson(device, lba, record);
+    else device.write(DR_VOLUME, lba, new Uint8Array(BLOCK_SIZE));
+  }
+  device.flush();
+}
+
+/** The blocks that `isRepairable` peeks at. */
+export const SITE_METADATA: readonly BlockAddress[] = [
+  { volume: DR_VOLUME, lba: RECORD_LBA },
+  { volume: DR_VOLUME, lba: HEADER_LBA },
+];
+
+/** Whether this is a replica that can boot without the blocks, and then replace them. */
+export function isRepairable(device: CopyReader, corrupt: readonly BlockAddress[]): boolean {
+  const { role, hasUnshipped } = readRecord(device);
+  const count = readJson<JournalHeader>(device, HEADER_LBA)?.count ?? 0;
+  const slots = firstSlot(device.guestBlocks);
+  const isReadAtBoot = ({ volume, lba }: BlockAddress): boolean =>
+    volume === DR_VOLUME && (lba < slots ? lba <= indexBlock(count - 1) : lba < slots + count);
+  return role === "replica" && !hasUnshipped && !corrupt.some(isReadAtBoot);
 }
 
 /** Persists a new role for this site. */
 function* assign(device: CopyDevice, { to, lineage }: Request<"assign">): CopyTask<void> {
   const record = yield* loadRecord(device);
   // Once the guest has written, replaying the last batch would undo its writes.
-  writeJson(device, HEADER_LBA, null);
-  device.flush();
+  clearJournal(device);
   const promoted = {
     parentEpoch: record.dataEpoch,
     dataEpoch: to.epoch,
@@ -202,7 +240,7 @@ function* journalChecksum(device: CopyDevice, count: number): CopyTask<number> {
 }
 
 /** Null for a blank block, and for a corrupt one that `force-boot --damaged` accepted. */
-function readJson<Value>(device: CopyDevice, lba: Lba): Value | null {
+function readJson<Value>(device: CopyReader, lba: Lba): Value | null {
   const block = device.peek(DR_VOLUME, lba) ?? ZEROS;
   try {
     return JSON.parse(new TextDecoder().decode(block.subarray(0, block.indexOf(0)))) as Value;

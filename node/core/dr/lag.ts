@@ -23,6 +23,10 @@ export class LagMeter {
     this.#oldestUnconfirmed = now;
   }
 
+  get oldestUnconfirmed(): Instant | null {
+    return this.#oldestUnconfirmed;
+  }
+
   onWrite(now: Instant): void {
     this.#oldestUnconfirmed ??= now;
     if (this.#lastCheckpoint !== null) this.#lastCheckpoint.firstWriteAfter ??= now;

@@ -4,7 +4,14 @@
  * supply their own.
  */
 import type { Instant, Lba } from "../units.ts";
-import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./contract/messages.ts";
+import type {
+  BlockAddress,
+  CopyReply,
+  CopyRequest,
+  DrCommand,
+  DrConfig,
+  DrNote,
+} from "./contract/messages.ts";
 
 type SiteNote =
   | DrNote
@@ -30,5 +37,9 @@ export interface SitePort {
   whenDurable(done: () => void): void;
   /** Copies guest blocks to a file beside the disk. `error` is null on success. */
   save(name: string, lbas: readonly Lba[], done: (error: string | null) => void): void;
+  /** A bounded number of the blocks that are known to be corrupt on the disk in use. */
+  corrupt(): readonly BlockAddress[];
+  /** Reads the whole disk, so that `corrupt` knows all its damage. Replaces an earlier call. */
+  verifyDisk(done: () => void): void;
   note(note: SiteNote): void;
 }

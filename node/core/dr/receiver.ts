@@ -34,6 +34,7 @@ export class Receiver {
   readonly #send: (message: WanMessage) => void;
   #journalSlots = new JournalSlots();
   readonly #unstaged: Block[] = [];
+  #awaitedRepairs: ReadonlySet<Lba> = new Set();
   #hasRequestedRelease = false;
 
   constructor(port: SitePort, source: SiteRecord, send: (message: WanMessage) => void) {
@@ -64,9 +65,17 @@ export class Receiver {
     });
   }
 
+  /** Asks once for each of these blocks, until it has been overwritten (rule DR12). */
+  requestRepairs(corrupt: readonly Lba[]): void {
+    if (this.committed === null || corrupt.length + this.#awaitedRepairs.size === 0) return;
+    const lbas = corrupt.filter((lba) => !this.#awaitedRepairs.has(lba));
+    this.#awaitedRepairs = new Set(corrupt);
+    if (lbas.length > 0) this.#send({ kind: "resend", lbas });
+  }
+
   /**
-   * For a planned failover: asks the source to stop its guest and send its last writes. The request
-   * waits until this copy has caught up, so that the guest is stopped for about one round trip.
+   * For a planned move: asks the source to stop its guest and send its last writes. The source
+   * chooses the moment, since only it knows the backlog. The request ends with the session.
    */
   requestRelease(): void {
     if (this.committed === null || this.#hasRequestedRelease) return;

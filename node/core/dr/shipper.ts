@@ -15,6 +15,7 @@ import {
   type Sums,
   type WanMessage,
 } from "./contract/messages.ts";
+import { Cutover } from "./cutover.ts";
 import type { Checkpoint, LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 
@@ -51,6 +52,10 @@ export class Shipper {
   readonly #inFlight: { readonly blocks: number; readonly checkpoint: Checkpoint | null }[] = [];
   readonly #comparison = { differing: 0, written: 0 };
   #comparedTo: Lba = 0;
+  /** Blocks in the replica's journal that await their commit. */
+  #staged = 0;
+  /** Null until the replica asks for a planned move. */
+  #cutover: Cutover | null = null;
   #isReading = false;
   #lastEnd: BatchEnd = "partial";
   #sentAt: Instant = Number.NEGATIVE_INFINITY;
@@ -72,8 +77,24 @@ export class Shipper {
     } else this.#dirty.put(lba, true);
   }
 
+  onResend(lbas: readonly Lba[]): void {
+    for (const lba of lbas) this.#dirty.put(lba, true);
+  }
+
+  onRelease(): void {
+    this.#cutover ??= new Cutover(this.#port.config.rttMs);
+  }
+
+  /** The replica has asked for a planned move, and its copy has caught up. */
+  isReleaseDue(): boolean {
+    if (this.#cutover === null || !this.isSynced) return false;
+    const blocks = this.#dirty.size + this.#buffered.size + this.#blocksInFlight() + this.#staged;
+    return this.#cutover.isDue({ blocks, since: this.#lag.oldestUnconfirmed }, this.#port.now());
+  }
+
   onAck(): void {
-    const checkpoint = this.#inFlight.shift()?.checkpoint ?? null;
+    const { blocks = 0, checkpoint = null } = this.#inFlight.shift() ?? {};
+    this.#staged = checkpoint === null ? this.#staged + blocks : 0;
     if (checkpoint === null) return;
     this.#lag.confirm(checkpoint, this.#port.now());
     if (!this.isSynced) this.#port.note({ what: "dr-synced", ...this.#comparison });
@@ -92,9 +113,13 @@ export class Shipper {
     if (this.#buffered.size > 0 || end !== this.#lastEnd) this.#sendBatch(end);
   }
 
+  #blocksInFlight(): number {
+    return this.#inFlight.reduce((sum, batch) => sum + batch.blocks, 0);
+  }
+
   #isWindowFull(): boolean {
     const batches = SPARE_BATCHES + this.#port.config.rttMs / BATCH_EVERY_MS;
-    const blocks = this.#inFlight.reduce((sum, batch) => sum + batch.blocks, 0);
+    const blocks = this.#blocksInFlight();
     return this.#inFlight.length >= batches || blocks + this.#buffered.size > WINDOW_BLOCKS;
   }
 

@@ -18,6 +18,7 @@ import type {
   SiteRecord,
   WanMessage,
 } from "./contract/messages.ts";
+import { DR_VOLUME } from "./copy.ts";
 import { LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 import { Receiver } from "./receiver.ts";
@@ -51,12 +52,13 @@ export class Site {
   #isTransitioning = false;
   /** The operator's promotion command that awaits its reply. */
   #command: DrCommand | null = null;
+  /** The whole disk has been read since that command. */
+  #isDiskVerified = false;
   /** The highest epoch reported by the other site or a switch. */
   #latestPromotion = { epoch: 0, isForced: true };
   #sourceSeenAt: Instant;
   #nextSaveAt: Instant;
   #nextReportAt: Instant;
-  #lastReport = "";
   /** The unrelated VM history that the last alert was about. */
   #refusedLineage = "";
   #isStale = false;
@@ -110,9 +112,12 @@ export class Site {
       case "ack":
         shipper?.onAck();
         break;
+      case "resend":
+        if (message.lbas.some((lba) => lba >= guestBlocks)) return false;
+        shipper?.onResend(message.lbas);
+        break;
       case "release":
-        if (shipper !== undefined && this.record?.role === "active" && !this.#isTransitioning)
-          this.#assign({ ...this.record, role: "released" });
+        shipper?.onRelease();
     }
     return shipper !== undefined;
   }
@@ -123,9 +128,37 @@ export class Site {
     if (record === null) return "the site is starting: try again";
     if (record.role === "active") return `the ${this.#port.config.site} site is already active`;
     if (command.force && record.dataEpoch === 0) return "this site has no complete copy yet";
-    if (!command.force && this.#command !== null) return "a promotion is already in progress";
+    if (command.force && command.damaged !== true && record.role === "replica" && !this.#isIntact())
+      return REFUSALS.corruptReplica;
+    // A repeated command gets the reply of the move that is in progress.
+    if (!command.force && this.#command !== null) return null;
     this.#command = command;
+    if (!command.force) this.#verifyDisk();
     return null;
+  }
+
+  #verifyDisk(): void {
+    this.#isDiskVerified = false;
+    this.#port.verifyDisk(() => {
+      this.#isDiskVerified = true;
+    });
+  }
+
+  #isIntact(): boolean {
+    return this.#port.corrupt().length === 0;
+  }
+
+  /** Replaces a replica's corrupt blocks (rule DR12). */
+  #repair(): void {
+    const corrupt = this.#port.corrupt();
+    const lbas = corrupt.filter(({ volume }) => volume === DR_VOLUME).map(({ lba }) => lba);
+    if (lbas.length === 0) {
+      this.#session?.receiver?.requestRepairs(corrupt.map(({ lba }) => lba));
+      return;
+    }
+    // The next session sends the staged blocks again.
+    this.#endSession();
+    this.#transition({ kind: "discard", lbas });
   }
 
   /** Takes the next step that the site's role calls for. Stepping down comes first. */
@@ -139,8 +172,11 @@ export class Site {
     }
     if (this.#latestPromotion.epoch > record.epoch) this.#demote(record);
     else if (record.epoch === 0 && this.#port.config.site === "primary") this.#promote(0, false);
-    else if (this.#session?.receiver?.hasAllWrites === true) this.#promote(record.epoch, false);
+    else if (this.#session?.receiver?.hasAllWrites === true && this.#isIntact())
+      this.#promote(record.epoch, false);
     else if (this.#command?.force === true) this.#promote(record.epoch, true);
+    else if (record.role === "active" && this.#session?.shipper?.isReleaseDue() === true)
+      this.#assign({ ...record, role: "released" });
     else if (record.role !== "replica") this.#ship(record);
     else if (record.hasUnshipped) this.#saveUnshipped(record);
     else this.#receive(record);
@@ -209,11 +245,7 @@ export class Site {
     const connected = shipper?.isSynced === true ? "streaming" : "catching-up";
     const link = isLive ? connected : "disconnected";
     const report = this.#lag.report(now);
-    // An idle site reports only changes.
-    const summary = report.worstMs === 0 ? `${epoch} ${link}` : "";
-    if (summary === "" || summary !== this.#lastReport)
-      this.#port.note({ what: "dr-lag", epoch, link, ...report });
-    this.#lastReport = summary;
+    this.#port.note({ what: "dr-lag", epoch, link, ...report });
     this.#alertIfStale(report.lagMs, link);
   }
 
@@ -228,10 +260,13 @@ export class Site {
 
   /** Follows the host that runs the other site's guest, also after a failover inside the pair. */
   #receive(record: SiteRecord): void {
+    this.#repair();
+    if (this.#isTransitioning) return;
     const now = this.#port.now();
     if (this.#session !== null && this.#wan.isLive(this.#session.link, now)) {
       this.#sourceSeenAt = now;
-      if (this.#command !== null) this.#session.receiver?.requestRelease();
+      if (this.#command !== null && this.#isDiskVerified && this.#isIntact())
+        this.#session.receiver?.requestRelease();
       return;
     }
     for (const link of this.#wan.links.values()) {
@@ -286,6 +321,8 @@ export class Site {
     if (this.#isTransitioning) return;
     const timeout = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
     if (this.#command === null || this.#port.now() - this.#sourceSeenAt < timeout) return;
+    // The source must not act on a request that the operator was told has failed.
+    if (this.#session?.receiver !== undefined) this.#endSession();
     this.#replyToCommand("refused", REFUSALS.notReplicating);
   }
 

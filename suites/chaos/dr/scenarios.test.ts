@@ -95,6 +95,42 @@ await t.test("a stale copy raises an alert, and its loss exceeds the limits", as
   t.equal(recovery[1]?.redundantMs, null, "the lost site returns only with the final heal");
 });
 
+const WAN_DOWN = { atMs: 0, fault: "refuse-link", on: "dr", channels: ["wan"] };
+const MOVE = { operator: "dr-failover", on: "dr" };
+
+await t.test("the lag and its alert span the boots of the pair", async (t) => {
+  const steps = [
+    { ...WAN_DOWN, forMs: 6_000 },
+    { atMs: 3_000, operator: "switch-over", on: "active" },
+  ];
+  const fields = { topology: { dr: 80 }, steps, expect: { alerts: ["dr-copy-stale"] } };
+  const { verdict, dr, checks } = await run(parseScenario(JSON.stringify(fields), "boots.json"));
+  t.equal(verdict, "pass");
+  t.ok(Number(dr?.lagMs.max) > 6_000 && Number(dr?.lagMs.max) < 7_500, `${dr?.lagMs.max} ms`);
+  t.type(dr?.staleAtMs, "number");
+  t.ok(checks.some(({ name }) => name === "lag-bound"));
+});
+
+await t.test("the highest lag covers the loss of a disaster after a planned move", async (t) => {
+  const { verdict, dr } = await run(
+    custom([
+      { atMs: 0, ...MOVE },
+      { ...WAN_DOWN, atMs: 1_500 },
+      { atMs: 4_600, fault: "lose-site", on: "recovery" },
+      { atMs: 4_600, operator: "dr-failback", on: "active", force: true },
+    ]),
+  );
+  const rpoMs = Number(dr?.promotions[1]?.rpoMs);
+  t.equal(verdict, "pass");
+  t.ok(rpoMs > 3_000 && rpoMs <= Number(dr?.lagMs.max), `${rpoMs} and ${dr?.lagMs.max} ms`);
+});
+
+await t.test("a scenario's move waits for a site that restarts", async (t) => {
+  const restart = { atMs: 0, fault: "restart-host", on: "dr", forMs: 500 };
+  const { verdict, dr } = await run(custom([restart, { atMs: 400, ...MOVE }]));
+  t.same([verdict, dr?.promotions.length], ["pass", 1]);
+});
+
 await t.test("what DR cannot do is refused before anything starts", async (t) => {
   const spec = (options: object) => () =>
     parseClusterSpec({ dr: "80ms", ...options }, { seed: 1, level: 2 });

@@ -78,7 +78,9 @@ export function look(name: string, forged: Forged = {}): HostView {
     }),
   };
   const peek: HostPeek = {
-    corrupt: { count: 0, list: () => [] },
+    corrupt: { count: 0, list: () => [], has: () => false },
+    hasOwnDisk: true,
+    isVerifyingDisk: false,
     checksumsOf: () => [],
     guestChecksumsOf: () => [],
     page,

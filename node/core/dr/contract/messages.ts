@@ -49,6 +49,11 @@ export interface Block {
   readonly data: Uint8Array;
 }
 
+export interface BlockAddress {
+  readonly volume: number;
+  readonly lba: Lba;
+}
+
 /** The address and checksum of each written block in one range. */
 export type Sums = readonly (readonly [Lba, number])[];
 
@@ -70,7 +75,9 @@ export type WanMessage =
   | { readonly kind: "blocks"; readonly blocks: readonly Block[]; readonly end: BatchEnd }
   /** The oldest unacknowledged batch is durable at the replica. */
   | { readonly kind: "ack" }
-  /** The replica asks the source to stop its guest. */
+  /** These blocks are corrupt on the replica's disk. */
+  | { readonly kind: "resend"; readonly lbas: readonly Lba[] }
+  /** The replica asks the source to stop its guest once the copy has caught up. */
   | { readonly kind: "release" };
 
 /** `seq` counts from 1 in each direction of a connection. */
@@ -100,6 +107,8 @@ export type CopyRequest =
       readonly slots: readonly number[];
       readonly commit: (Origin & { readonly count: number }) | null;
     }
+  /** Empties the journal, and overwrites these corrupt blocks of its volume. */
+  | { readonly kind: "discard"; readonly lbas: readonly Lba[] }
   /** `lineage` is used if the copy has none. */
   | { readonly kind: "assign"; readonly to: Assignment; readonly lineage: string };
 
@@ -113,10 +122,13 @@ export interface CopyReply {
   readonly blocks?: readonly Block[];
 }
 
-/** Promotes the site that receives it. `force`: do not wait for the other site. */
-export type DrCommand =
-  | { readonly op: "dr-failover"; readonly force: boolean }
-  | { readonly op: "dr-failback"; readonly force: boolean };
+/** Promotes the site that receives it. */
+export type DrCommand = ({ readonly op: "dr-failover" } | { readonly op: "dr-failback" }) & {
+  /** Do not wait for the other site. */
+  readonly force: boolean;
+  /** With `force`: accept a copy that has corrupt blocks. */
+  readonly damaged?: boolean | undefined;
+};
 
 export interface LagReport {
   /** Age of the oldest write that the replica has not confirmed. */

@@ -18,7 +18,11 @@ import type { SitePort } from "../port.ts";
 import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";
 import { Announcer } from "./announcer.ts";
+import { withoutRepairable, withSiteMetadata } from "./damaged-boot.ts";
 import { MachineCalls } from "./machine-calls.ts";
+
+/** Bounds the work of a step on a disk with much damage. */
+const REPAIRS_AT_ONCE = 256;
 
 /** The state that ends when the machine stops or moves to the peer. */
 interface RunningMachine {
@@ -42,6 +46,7 @@ class DrHost implements HostCore {
   #machine: RunningMachine | null = null;
   #effects: HostEffect[] = [];
   #now = 0;
+  #verification: { readonly done: () => void; isStarted: boolean } | null = null;
   /** Identifies the latest request to save blocks. It is negative, unlike the core's tokens. */
   #saveToken = 0;
   #pendingSave: { readonly blocks: number; readonly done: (error: string | null) => void } | null =
@@ -62,8 +67,8 @@ class DrHost implements HostCore {
     this.#effects = [];
     this.#now = now;
     const isIntercepted = this.#intercept(event);
-    if (!isIntercepted)
-      this.#stepCore(event.kind === "start" ? this.#withStandalonePage(event) : event);
+    if (!isIntercepted) this.#stepCore(this.#forCore(event));
+    this.#advanceVerification(wallMs);
     this.#advanceSite();
     // The site's requests become machine input. The core may have deferred work until this event,
     // so it steps after an intercepted event even if there is no request.
@@ -71,6 +76,27 @@ class DrHost implements HostCore {
     if (isIntercepted || payloads.length > 0)
       this.#stepCore({ kind: "inject", payloads, now, wallMs, isMoreDue });
     return this.#effects;
+  }
+
+  get #guestBlocks(): number {
+    return this.#config.volumes.find(({ id }) => id === GUEST_VOLUME)?.blocks ?? 0;
+  }
+
+  /** Adapts the events in which the recovery host differs from a host of a pair. */
+  #forCore(event: HostEvent): HostEvent {
+    if (event.kind === "start") return this.#withStandalonePage(event);
+    if (event.kind !== "volumes-read" || this.#dr.site === "primary") return event;
+    return withoutRepairable(event, this.peek(), this.#guestBlocks);
+  }
+
+  #advanceVerification(wallMs: number): void {
+    const verification = this.#verification;
+    if (verification === null) return;
+    if (!verification.isStarted) this.#stepCore({ kind: "disk-verify", now: this.#now, wallMs });
+    verification.isStarted = true;
+    if (this.peek().isVerifyingDisk) return;
+    this.#verification = null;
+    verification.done();
   }
 
   /** Handles what the event means for the site. Returns true if the core must not see it. */
@@ -103,7 +129,7 @@ class DrHost implements HostCore {
       if (effect.kind === "machine-run") this.#machine?.calls.onEntriesSubmitted(effect.entries);
       if (effect.kind === "send-switch" && effect.frame.kind === "announce")
         this.#machine?.announcer.announce(effect, effect.frame.announcement);
-      else this.#emit(effect);
+      else this.#emit(this.#dr.site === "recovery" ? withSiteMetadata(effect) : effect);
     }
   }
 
@@ -113,6 +139,7 @@ class DrHost implements HostCore {
     if (running && sameBoot(vmBoot, this.#machine?.vmBoot ?? null)) return;
     this.#machine?.site.stop();
     this.#machine = null;
+    this.#verification = null;
     this.#pendingSave = null;
     if (!running || vmBoot === null) return;
     const calls = new MachineCalls();
@@ -190,7 +217,11 @@ class DrHost implements HostCore {
   #createPort(calls: MachineCalls): SitePort {
     return {
       config: this.#dr,
-      guestBlocks: this.#config.volumes.find(({ id }) => id === GUEST_VOLUME)?.blocks ?? 0,
+      guestBlocks: this.#guestBlocks,
+      corrupt: () => (this.peek().hasOwnDisk ? this.peek().corrupt.list(REPAIRS_AT_ONCE) : []),
+      verifyDisk: (done) => {
+        this.#verification = { done, isStarted: false };
+      },
       now: () => this.#now,
       request: (request, done) => calls.request(request, done),
       whenDurable: (done) => calls.whenDurable(done),

@@ -43,5 +43,7 @@ export type DiskUpkeepEffect =
   | { readonly kind: "reload-disk" };
 
 export type DiskUpkeepEvent =
+  /** Asks for one pass of the scrub without its rate limit. */
+  | { readonly kind: "disk-verify" }
   | { readonly kind: "disk-checked"; readonly result: DiskCheck | { readonly error: string } }
   | { readonly kind: "disk-probed"; readonly error: string | null };

@@ -12,6 +12,7 @@ export const REFUSALS = {
   inconsistentCopy: "the copy is inconsistent: use --damaged to boot it anyway",
   noPeer: "no in-sync peer can take over",
   notReplicating: "the other site is not replicating; --force gives up unshipped writes",
+  corruptReplica: "the copy has corrupt blocks that the other site has not sent again",
   /** Follows the name of the host. */
   restartedCopy: "has restarted and its copy may be corrupt: keep the other host, or use --damaged",
 } as const;

@@ -24,14 +24,33 @@ import { CHECK_EVERY } from "../state/validation.ts";
 /** A disk that has completed no write for this long gets a test write. */
 const TEST_WRITE_AFTER: Milliseconds = 1_000;
 
+/** Blocks that a verification reads in a tick: 2 MiB, which take a few milliseconds. */
+const VERIFY_BLOCKS = 512;
+
 export function checkDisk(host: HostState): void {
-  const { validation, policy, config } = host;
-  const volume = config.volumes[validation.cursor.index];
-  if (validation.slice !== null || volume === undefined) return;
+  const { validation, policy } = host;
+  if (validation.slice !== null) return;
   // The rate limit earns blocks to read. A fraction of a block carries over to the next round.
   validation.credit += (policy.scrubKBps * CHECK_EVERY) / BLOCK_SIZE;
   const count = Math.floor(validation.credit);
   validation.credit -= count;
+  checkSlice(host, count);
+}
+
+/** Begins one pass over the whole disk, from wherever the scrub is. */
+export function beginVerification({ validation, config }: HostState): void {
+  validation.unverified = config.volumes.reduce((sum, { blocks }) => sum + blocks, 0);
+}
+
+export function continueVerification(host: HostState): void {
+  const { unverified, slice } = host.validation;
+  if (unverified > 0 && slice === null && host.disk.isGood) checkSlice(host, VERIFY_BLOCKS);
+}
+
+function checkSlice(host: HostState, count: number): void {
+  const { validation, config } = host;
+  const volume = config.volumes[validation.cursor.index];
+  if (volume === undefined) return;
   validation.slice = { volume: volume.id, first: validation.cursor.lba, count };
   emit(host, { kind: "check-disk", slice: validation.slice });
 }
@@ -57,6 +76,7 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
     disk.commits.size === 0 && (needsMeasurement || host.now - disk.answeredAt >= TEST_WRITE_AFTER);
   if (host.pages.length === 0 && isTestWriteDue)
     persistMetadata(host, host.pageNext, { kind: "nothing" });
+  validation.unverified = Math.max(0, validation.unverified - (result.next - slice.first));
   validation.cursor =
     result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }

@@ -19,7 +19,7 @@ import { machineResult } from "../guest/run.ts";
 import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
 import { diskProbed } from "../health/disk-return.ts";
 import { diskFailed, watchDisk } from "../health/failed-disk.ts";
-import { diskChecked } from "../health/scrub.ts";
+import { beginVerification, continueVerification, diskChecked } from "../health/scrub.ts";
 import { validate } from "../health/validation.ts";
 import { watchMachine, watchStandby } from "../lockstep/hang.ts";
 import { machineFrozen, machinePart } from "../lockstep/join.ts";
@@ -104,6 +104,7 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
       return;
     case "disk-done":
     case "disk-failed":
+    case "disk-verify":
     case "disk-checked":
     case "disk-probed":
     case "range-read":
@@ -162,6 +163,7 @@ function tick(host: HostState): void {
   const elapsed = countSilence(host);
   validate(host, elapsed);
   if (!host.isStarted) return;
+  continueVerification(host);
   host.lan.tick(elapsed);
   withdrawPassedIfDue(host);
   watchDisk(host, elapsed);
@@ -197,6 +199,9 @@ function onDiskEvent(host: HostState, event: DiskEvent): void {
       return;
     case "disk-failed":
       diskFailed(host, event.code);
+      return;
+    case "disk-verify":
+      beginVerification(host);
       return;
     case "disk-checked":
       diskChecked(host, event);

@@ -13,7 +13,7 @@ import type { DerivedState } from "../contract/contract.ts";
 import { copyRateKBps } from "../lockstep/join.ts";
 import { mayAcceptInput } from "../session/heartbeats.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
-import { copyStateOf, failoverRightOf, isDetached } from "../state/context.ts";
+import { copyStateOf, failoverRightOf, hasOwnDisk, isDetached } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
@@ -99,8 +99,18 @@ export class Peek {
   }
 
   /** The blocks that are known to fail their checksum. */
-  get corrupt(): Pick<HostState["corrupt"], "count" | "list"> {
+  get corrupt(): Pick<HostState["corrupt"], "count" | "list" | "has"> {
     return this.#host.corrupt;
+  }
+
+  /** This host's disk works, and takes the VM's writes. */
+  get hasOwnDisk(): boolean {
+    return hasOwnDisk(this.#host);
+  }
+
+  /** The pass that `disk-verify` began is still running. */
+  get isVerifyingDisk(): boolean {
+    return this.hasOwnDisk && this.#host.validation.unverified > 0;
   }
 
   get running(): boolean {

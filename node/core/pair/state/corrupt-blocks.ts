@@ -31,11 +31,13 @@ export class CorruptBlocks {
     return this.#expected.size;
   }
 
-  list(): readonly Pick<ReadBlock, "volume" | "lba">[] {
-    return Array.from(this.#expected.keys(), (key) => ({
-      volume: volumeOfKey(key),
-      lba: lbaOfKey(key),
-    }));
+  list(limit = this.count): readonly Pick<ReadBlock, "volume" | "lba">[] {
+    const blocks: Pick<ReadBlock, "volume" | "lba">[] = [];
+    for (const key of this.#expected.keys()) {
+      if (blocks.length === limit) break;
+      blocks.push({ volume: volumeOfKey(key), lba: lbaOfKey(key) });
+    }
+    return blocks;
   }
 
   /** Blocks whose table entry is corrupt. Their data is right if the peer has the same. */

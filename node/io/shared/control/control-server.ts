@@ -53,8 +53,8 @@ const COMMANDS: { readonly [Name in Op]: Check<Extract<OperatorCommand, { op: Na
   protect: shape({ op: oneOf("protect"), level }),
   unprotect: shape({ op: oneOf("unprotect") }),
   drain: shape({ op: oneOf("drain") }),
-  "dr-failover": shape({ op: oneOf("dr-failover"), force: flag }),
-  "dr-failback": shape({ op: oneOf("dr-failback"), force: flag }),
+  "dr-failover": shape({ op: oneOf("dr-failover"), force: flag, damaged: orAbsent(flag) }),
+  "dr-failback": shape({ op: oneOf("dr-failback"), force: flag, damaged: orAbsent(flag) }),
   undrain: shape({ op: oneOf("undrain") }),
 };
 

@@ -19,6 +19,8 @@ export class MemoryDevice implements CopyDevice {
   readonly guestBlocks = GUEST_BLOCKS;
   readonly #durable: Map<number, Uint8Array>;
   readonly #cached = new Map<number, Uint8Array>();
+  /** Corrupt blocks, and whether the host has found them. */
+  damaged: { readonly volume: number; readonly lba: number; isKnown: boolean }[] = [];
   beforeFlush = (): void => undefined;
 
   constructor(durable = new Map<number, Uint8Array>()) {
@@ -32,6 +34,12 @@ export class MemoryDevice implements CopyDevice {
 
   write(volume: number, lba: number, data: Uint8Array): void {
     this.#cached.set(volume * GUEST_BLOCKS + lba, data.slice());
+    this.damaged = this.damaged.filter((block) => block.volume !== volume || block.lba !== lba);
+  }
+
+  damage(volume: number, lba: number, isKnown: boolean): void {
+    this.write(volume, lba, new Uint8Array(BLOCK_SIZE).fill(0xee));
+    this.damaged.push({ volume, lba, isKnown });
   }
 
   flush(): void {
@@ -90,6 +98,12 @@ export class TestSite {
         if (this.saveError === null) this.saved.push(this.device.fingerprint());
         done(this.saveError);
       },
+      corrupt: () => this.device.damaged.filter(({ isKnown }) => isKnown),
+      verifyDisk: (done) =>
+        this.#work.push(() => {
+          for (const block of this.device.damaged) block.isKnown = true;
+          done();
+        }),
       note: (note) => this.notes.push({ ...note }),
     };
     this.site = new Site(port, this.wan, lineage);
@@ -134,6 +148,8 @@ export class Sites {
   readonly recovery = new TestSite("recovery");
   /** Frames queue up in `sent`. */
   isBlocked = false;
+  /** Frames that leave the primary site every 10 ms. */
+  framesPerTick = Number.POSITIVE_INFINITY;
   #conn = 0;
 
   run(ms: number): this {
@@ -141,7 +157,8 @@ export class Sites {
     for (let passed = 0; passed < ms; passed += 10) {
       for (const site of both) site.tick();
       if (this.isBlocked) continue;
-      for (const effect of this.primary.sent.splice(0)) this.recovery.receive(effect);
+      for (const effect of this.primary.sent.splice(0, this.framesPerTick))
+        this.recovery.receive(effect);
       for (const effect of this.recovery.sent.splice(0)) this.primary.receive(effect);
       if (both.every(({ wan }) => wan.links.has(this.#conn))) continue;
       this.#conn += 1;

@@ -30,6 +30,63 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
+    name: "DR: a planned move stops the guest before the backlog is shipped",
+    rule: "DR11",
+    beyondPlans: {
+      why: "It only prolongs the downtime",
+      suite: "suites/node/core/dr/planned-move.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/dr/cutover.ts",
+        find: "if (blocks === 0) return true;",
+        replace: "if (blocks >= 0) return true;",
+      },
+    ],
+  },
+  {
+    name: "DR: a corrupt block of the copy is not sent again",
+    rule: "DR12",
+    beyondPlans: {
+      why: "Random plans do not damage the recovery site's disk",
+      suite: "suites/node/core/dr/planned-move.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/dr/site.ts",
+        find: "shipper?.onResend(message.lbas);",
+        replace: "shipper?.onResend([]);",
+      },
+    ],
+  },
+  {
+    name: "DR: the final batch promotes a copy with a corrupt block",
+    rule: "DR12",
+    beyondPlans: {
+      why: "Random plans do not damage the recovery site's disk",
+      suite: "suites/node/core/dr/planned-move.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/dr/site.ts",
+        find: "hasAllWrites === true && this.#isIntact()",
+        replace: "hasAllWrites === true",
+      },
+    ],
+  },
+  {
+    name: "DR: an acknowledgement also confirms the writes after its batch",
+    rule: "DR13",
+    only: "dr/wan-outage",
+    edits: [
+      {
+        file: "node/core/dr/lag.ts",
+        find: "this.#oldestUnconfirmed = checkpoint.firstWriteAfter;",
+        replace: "this.#oldestUnconfirmed = null;",
+      },
+    ],
+  },
+  {
     name: "DR: the switch follows a returning site",
     rule: "DR6",
     only,
