@@ -22,7 +22,6 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { inspectBuild } from "./build-stamp.mjs";
 import { bundleLibraries, LIBRARIES } from "./bundle-libraries.mjs";
-import { refreshFaultIndex } from "./fault-index.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -244,10 +243,9 @@ if (!last.isIntact) rmSync(join(DIST, ".tsbuildinfo"), { force: true });
 
 const start = performance.now();
 process.stderr.write("building ...\n");
-let compiler = compile(flags);
+const compiler = compile(flags);
 for (const path of filesIn("dist").filter(isStale)) rmSync(join(ROOT, path));
 for (const path of assetsIn("")) copyIfChanged(path);
-if (compiler.status === 0 && (await refreshFaultIndex())) compiler = compile(flags);
 if (compiler.status === 0) await bundle();
 
 const seconds = ((performance.now() - start) / 1000).toFixed(1);

@@ -1,6 +1,6 @@
 /**
  * What the readers of a record know of the built-in faults. They cannot import the faults, so
- * the build copies it here from each fault's definition in chaos/faults.
+ * `npm run docs` copies it here from each fault's definition in chaos/faults.
  */
 
 export interface FaultWords {

@@ -1,10 +1,11 @@
-/** The pages that have a generated part. */
+/** The pages, and the one source file, that have a generated part. */
 import { readFileSync } from "node:fs";
 import { HARNESS_ERRORS } from "../../../harness/support/errors.ts";
 import { readSection } from "../bench/section.ts";
 import { apiReference } from "./api.ts";
 import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
+import { FAULT_INDEX, faultIndex } from "./fault-index.ts";
 import { faultReference } from "./faults.ts";
 import { guestTable } from "./guests.ts";
 import { code, table, withGenerated } from "./markdown.ts";
@@ -25,7 +26,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
       path,
       withGenerated(readFileSync(path, "utf8"), text),
     ]),
-  );
+  ).set(FAULT_INDEX, faultIndex());
 }
 
 function errorTable(): string {
@@ -40,6 +41,6 @@ function readmeFigures(): string {
   const tableOf = (name: string): string => readSection(name).replace(/^## .*\n+/, "");
   const cost = tableOf("mirror-price")
     .replace("| Measurement |", "| The price: PostgreSQL's throughput on the mirror |")
-    .replaceAll(/^\|.*nbdkit.*\n/gm, "");
+    .replaceAll(/^\| (Layer|Control).*\n/gm, "");
   return `${tableOf("headline")}\n\n${cost}`;
 }

@@ -1,29 +1,25 @@
-/** Generates the tables of harness/record/fault-index.ts from the compiled faults. */
-import { readFileSync, writeFileSync } from "node:fs";
+/** Generates the tables of harness/record/fault-index.ts from the faults' definitions. */
+import { readFileSync } from "node:fs";
+import { columnsOf, FAULTS } from "../../../chaos/faults/registry.ts";
 
-const FAULT_INDEX = new URL("../harness/record/fault-index.ts", import.meta.url);
-const REGISTRY = new URL("../dist/chaos/faults/registry.js", import.meta.url);
+export const FAULT_INDEX = "harness/record/fault-index.ts";
 const MARK = "// Generated from here on.";
 
-/** @returns {Promise<boolean>} whether the file changed, and must be compiled again */
-export async function refreshFaultIndex() {
-  const { columnsOf, FAULTS } = await import(REGISTRY.href);
+export function faultIndex(): string {
   const wording = FAULTS.flatMap(({ name, words }) => (words === undefined ? [] : [[name, words]]));
   const columns = columnsOf().map(({ name, isQuick = false, usesDisks = false }) => [
     name,
     { isQuick, usesDisks },
   ]);
   const before = readFileSync(FAULT_INDEX, "utf8");
-  const after = [
+  return [
     `${before.split(MARK)[0]}${MARK}\n`,
     mapOf("FAULT_WORDS", "FaultWords", wording),
     mapOf("COLUMN_TRAITS", "ColumnTraits", columns),
   ].join("\n");
-  if (after !== before) writeFileSync(FAULT_INDEX, after);
-  return after !== before;
 }
 
-function mapOf(name, type, entries) {
+function mapOf(name: string, type: string, entries: readonly unknown[]): string {
   const lines = entries.map((entry) => `  ${JSON.stringify(entry)},\n`).join("");
   const start = `export const ${name}: ReadonlyMap<string, ${type}> = new Map([`;
   return `// biome-ignore format: generated\n${start}\n${lines}]);\n`;
