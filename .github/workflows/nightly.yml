@@ -22,8 +22,10 @@ jobs:
           - campaigns
           - clusters
           - combinations
+          - experiments
           - images
           - limits
+          - random
           - scenarios
           - simulated
           - stacks

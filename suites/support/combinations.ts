@@ -32,7 +32,7 @@ type Choice = { readonly [Name in Dimension]: (typeof VALUES)[Name][number] };
 export interface Combination extends Choice {
   /** Arguments, separated by spaces. */
   readonly line: string;
-  /** The declared reasons to refuse it. The message must give one of them. */
+  /** The reasons to refuse it, of which the message must give one. Empty if it is supported. */
   readonly reasons: readonly string[];
 }
 
@@ -90,7 +90,7 @@ function lineOf(choice: Choice): string {
   ].join(" ");
 }
 
-function commandOf({ command, subject, level }: Choice): string {
+function commandOf({ command, subject, level, workload }: Choice): string {
   const server = SERVERS.find(({ name }) => subject === `--system ${name}`);
   const hasNoLevel = server !== undefined && level === "level2";
   const target = hasNoLevel ? subject : `${subject} --level ${level === "dr" ? 2 : level.at(-1)}`;
@@ -104,17 +104,47 @@ function commandOf({ command, subject, level }: Choice): string {
     case "compare":
       return `compare ${server?.name ?? `${level} ${subject}`} --runs 1`;
     case "up":
-      return `up ${target}${level === "dr" ? " --dr 20ms" : ""}`;
+      return `up ${target}${level === "dr" ? " --dr 20ms" : ""}${workload === "" ? "" : " --console"}`;
   }
 }
 
-function reasonsOf({ subject, level, bed }: Choice): readonly string[] {
+function reasonsOf(choice: Choice): readonly string[] {
+  const isPoolSweep = choice.command === "limits" && choice.level === "level1";
+  return [
+    ...(isPoolSweep ? ["Level 1 has no second site"] : []),
+    ...subjectReasons(choice),
+    ...workloadReasons(choice),
+  ];
+}
+
+const WITH_SQL = ["--guest sqlite", "--guest postgres", "--system postgres", "--system galera"];
+const WITHOUT_LISTS = ["--guest sqlite", "--system etcd", "--system nats"];
+
+function workloadReasons({ command, subject, bed, workload }: Choice): readonly string[] {
+  const isHttp = workload.includes("http");
+  if (command === "up")
+    return workload === "" || (isHttp && subject === HTTP_GUEST) ? [] : ["up --workload takes"];
+  if (isHttp) return HTTP_REFUSALS[bed];
+  if (subject === HTTP_GUEST) return ["needs a client", "has no client"];
+  if (workload === "bank" && !WITH_SQL.includes(subject)) return ["needs sql"];
+  return workload === "list" && WITHOUT_LISTS.includes(subject) ? ["needs append and list"] : [];
+}
+
+const HTTP_REFUSALS = {
+  local: [],
+  ssh: [],
+  sim: ["opens real connections"],
+  compose: ["cannot be reached from the containers"],
+} as const;
+
+function subjectReasons({ subject, level, bed }: Choice): readonly string[] {
   const guest = ALL_GUESTS.find(({ name }) => subject === `--guest ${name}`);
   const server = SERVERS.find(({ name }) => subject === `--system ${name}`);
-  if (server !== undefined)
-    return level === "level2" && !bedsOf(server).includes(bed)
-      ? [`does not run in bed ${bed}`]
-      : [];
+  if (server !== undefined) {
+    if (level === "level1") return ["it is written for pool"];
+    const ofBed = bedsOf(server).includes(bed) ? [] : [`does not run in bed ${bed}`];
+    return level === "level2" ? ofBed : [...ofBed, `${server.name} does not support`];
+  }
   const ofLevel = level === "level2" ? undefined : guest?.refusals[level];
   return [ofLevel, guest?.refusals[bed]].flatMap((refusal) => refusal?.why ?? []);
 }

@@ -60,7 +60,7 @@ await fullSizeTest("a campaign does not resume after its workload file has chang
     writeFileSync(join(cwd, "own.mjs"), text);
     return faultline(`sim swarm/calm --workload ./own.mjs --runs 1 --jobs 1${more}`);
   };
-  t.not((await open(source)).status, 4);
+  t.has(await open(source), { status: 0 });
   t.notMatch((await open(source, " --resume")).err, /no campaign to resume/);
   t.match(await open(`${source} // edited`, " --resume"), { status: 4, err: /no campaign to/ });
 });

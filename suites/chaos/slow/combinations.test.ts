@@ -1,6 +1,6 @@
 /**
- * Every combination is refused before it starts, or reaches a result. This file has the declared
- * refusals and bed `sim`; long/combinations/combinations.test.ts has the real beds.
+ * A supported combination passes, and any other is refused before it starts. This file has the
+ * refusals and bed `sim`; support/real-combinations.ts has the real beds.
  */
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -15,7 +15,7 @@ const cwd = t.testdir();
 writeInputs(cwd);
 process.env["PATH"] = [join(cwd, "bin"), process.env["PATH"]].join(delimiter);
 
-await t.test("a declared refusal gives its reason before anything starts", LONG, async (t) => {
+await t.test("a refusal gives its reason before anything starts", LONG, async (t) => {
   for (const { line, reasons } of combinations().filter(({ reasons }) => reasons.length > 0)) {
     const { status, err } = await commandHere(cwd, ...line.split(" "));
     const message = err.replaceAll(/\s+/g, " ");
@@ -25,15 +25,12 @@ await t.test("a declared refusal gives its reason before anything starts", LONG,
   t.notOk(existsSync(join(cwd, ".faultline")), "nothing was written");
 });
 
-await t.test("a simulated combination is refused or reaches a result", LONG, async (t) => {
+await t.test("a simulated combination passes, or gives its answer", LONG, async (t) => {
   const simulated = combinations().filter(
     ({ bed, reasons }) => bed === "sim" && reasons.length === 0,
   );
-  let results = 0;
-  for (const { line } of sampled(simulated, 24)) {
+  for (const { line } of sampled(simulated, 6)) {
     const { status, out, err } = await commandHere(cwd, ...line.split(" "));
-    t.ok([0, 1, 2, 4].includes(status), `${line}: exit ${status}`, { out, err });
-    results += Number(status !== 4);
+    t.equal(status, 0, line, { out, err });
   }
-  t.ok(results > 0, `${results} reached a result`);
 });

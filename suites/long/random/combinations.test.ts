@@ -1,0 +1,5 @@
+/** A random plan passes with each guest, system and real bed. */
+import t from "tap";
+import { testCombinations } from "../../support/real-combinations.ts";
+
+await testCombinations(t, ["random"]);

@@ -1,0 +1,110 @@
+/**
+ * Runs the supported combinations on real beds. Each must pass or give its answer, unless it is listed
+ * here with a reason. chaos/slow/combinations.test.ts has the refusals and bed `sim`.
+ */
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import type { Test } from "tap";
+import type { VerdictDocument } from "../../harness/record/types.ts";
+import { type Combination, combinations, HTTP_GUEST, writeInputs } from "./combinations.ts";
+import { faultline } from "./command.ts";
+import { skipWithoutDocker } from "./docker.ts";
+import { needsMount } from "./native.ts";
+import { needs, userProject } from "./servers.ts";
+import { buildRedisImage, needsImage } from "./vm-image.ts";
+
+const FAILED = 1;
+
+const LEFT_OUT: Readonly<Record<string, (combination: Combination) => boolean>> = {
+  "needs sites, which long/limits/ssh.test.ts sets up": ({ bed }) => bed === "ssh",
+  "the subject serves no HTTP": ({ subject, workload }) =>
+    workload.includes("http") && subject !== HTTP_GUEST,
+  "the same line runs in `sim`, and each of its values has a real run": isSimulatedRepeat,
+  "long/limits/limits-laws.test.ts asks the same": ({ command, subject, bed }) =>
+    command === "limits" && bed === "local" && /^--system |postgres|redis/.test(subject),
+  "the plan takes over ten minutes, and meets two bugs of NATS (docs/guides/bugs-found.md)": ({
+    command,
+    subject,
+  }) => command === "random" && subject === "--system nats",
+};
+
+/** Sentinel replicates asynchronously, so a failover loses any write that the replica lacks. */
+const MAY_FAIL: Readonly<Record<string, readonly string[]>> = {
+  "--system redis-sentinel": ["durability", "linearizability"],
+};
+
+function isSimulatedRepeat({ command, subject, level, bed, workload }: Combination): boolean {
+  const changes = [
+    command !== "run",
+    subject !== "--guest kv",
+    level !== "level2",
+    workload !== "",
+  ];
+  const isSimulated = command !== "up" && /kv|sqlite|wasm/.test(subject);
+  return bed === "local" && isSimulated && changes.filter(Boolean).length > 1;
+}
+
+function whySkipped({ subject, bed }: Combination): string | boolean {
+  const [flag, name = ""] = subject.split(" ");
+  if (bed === "compose") return skipWithoutDocker;
+  if (subject === HTTP_GUEST) return needsMount().skip;
+  if (flag === "--system") return needs(name).skip;
+  if (name === "./vm.qcow2") return needsImage().skip;
+  if (name === "postgres") return needsMount().skip || needs(name).skip;
+  return name === "redis" && (needsMount().skip || needs("redis-sentinel").skip);
+}
+
+/** The checks that did not pass, in all runs below a folder. */
+function problemsIn(out: string): readonly string[] {
+  return readdirSync(out, { recursive: true, encoding: "utf8" })
+    .filter((path) => basename(path) === "verdict.json")
+    .map((path) => JSON.parse(readFileSync(join(out, path), "utf8")) as VerdictDocument)
+    .flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "pass"))
+    .map(({ name }) => name);
+}
+
+async function testOne(
+  t: Test,
+  { line, command, subject }: Combination,
+  cwd: string,
+): Promise<void> {
+  const out = join(cwd, ".faultline");
+  rmSync(out, { recursive: true, force: true });
+  const running = faultline(line, cwd);
+  t.teardown(() => running.stop());
+  if (command === "up") {
+    await running.prints(/Ctrl-C/);
+    for (const next of ["status", "down"])
+      t.has(await faultline(next, cwd).ended, { exitCode: 0 }, next);
+  }
+  const { exitCode, stdout, stderr } = await running.ended;
+  const allowed = MAY_FAIL[subject];
+  if (exitCode !== FAILED || allowed === undefined) {
+    t.equal(exitCode, 0, "exit status", { stdout, stderr });
+    return;
+  }
+  const problems = problemsIn(out);
+  const isExpected = problems.length > 0 && problems.every((name) => allowed.includes(name));
+  t.ok(isExpected, `only ${allowed.join(" and ")} fail`, { problems, stdout });
+}
+
+export async function testCombinations(
+  t: Test,
+  commands: readonly Combination["command"][],
+): Promise<void> {
+  t.setTimeout(3_600_000);
+  const cwd = userProject(t);
+  writeInputs(cwd);
+  if (needsImage().skip === false) {
+    rmSync(join(cwd, "vm.qcow2"));
+    await buildRedisImage(cwd, "vm.qcow2", "always");
+  }
+  for (const combination of combinations()) {
+    const { line, bed, command, reasons } = combination;
+    if (!commands.includes(command) || bed === "sim" || reasons.length > 0) continue;
+    const [why] = Object.entries(LEFT_OUT).find(([, applies]) => applies(combination)) ?? [];
+    const options = { skip: whySkipped(combination), timeout: 900_000 };
+    if (why === undefined) await t.test(line, options, (t) => testOne(t, combination, cwd));
+    else t.comment(`left out: ${line}: ${why}`);
+  }
+}
