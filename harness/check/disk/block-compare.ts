@@ -84,7 +84,7 @@ export function compareVolume(left: CopySide, right: CopySide, perExtent: number
   const pair = { left: sideOf(left), right: sideOf(right) };
   const tally = new Tally(left);
   const { blocks } = left.volume;
-  const perChunk = Math.max(perExtent, CHUNK_BLOCKS - (CHUNK_BLOCKS % perExtent));
+  const perChunk = chunkBlocks(perExtent);
   for (let chunk = 0; chunk < blocks; chunk += perChunk) {
     const count = Math.min(perChunk, blocks - chunk);
     const leftSums = readSums(left, chunk, count);
@@ -114,6 +114,45 @@ export function* writtenChunks(
     if (!isUnwritten(readBytes(disk, sums + SUM_BYTES * first, SUM_BYTES * count)))
       yield { first, count };
   }
+}
+
+export interface UsedExtent {
+  readonly first: number;
+  readonly bytes: Buffer;
+  /** A block fails its checksum, and no write in flight explains that. */
+  readonly isCorrupt: boolean;
+}
+
+/** Reads and verifies the extents of one copy that hold a written block or had a write in flight. */
+export function* usedExtents(copy: CopySide, perExtent: number): Generator<UsedExtent> {
+  const side = sideOf(copy);
+  const { blocks, data, intentBits } = copy.volume;
+  const perChunk = chunkBlocks(perExtent);
+  for (let chunk = 0; chunk < blocks; chunk += perChunk) {
+    const table = readSums(copy, chunk, Math.min(perChunk, blocks - chunk));
+    const isHole = isUnwritten(table);
+    for (let first = chunk; first < Math.min(chunk + perChunk, blocks); first += perExtent) {
+      const hasIntent = intentBits.has(first / perExtent);
+      if (isHole && !hasIntent) continue;
+      const sums = partOf(table, first - chunk, first - chunk + perExtent);
+      if (isUnwritten(sums) && !hasIntent) continue;
+      const length = sums.length / SUM_BYTES;
+      const bytes = readBytes(copy.disk, data + BLOCK_BYTES * first, BLOCK_BYTES * length);
+      const isBad = (_: unknown, index: number): boolean =>
+        readBlock(side, sums, blocksIn(bytes), { index, lba: first + index }).bad !== null;
+      const mustMatch = !isUnwritten(sums) && !mayBeTorn(side, first / perExtent);
+      yield { first, bytes, isCorrupt: mustMatch && Array.from({ length }).some(isBad) };
+    }
+  }
+}
+
+/** A whole number of extents. */
+function chunkBlocks(perExtent: number): number {
+  return Math.max(perExtent, CHUNK_BLOCKS - (CHUNK_BLOCKS % perExtent));
+}
+
+function mayBeTorn(side: Side, extent: number): boolean {
+  return side.isInResync || side.volume.intentBits.hasIntact(extent);
 }
 
 interface Side extends CopySide {
@@ -153,15 +192,13 @@ function compareExtent(
     left: left.volume.intentBits.has(number),
     right: right.volume.intentBits.has(number),
   };
-  const mayBeTorn = (side: Side): boolean =>
-    side.isInResync || side.volume.intentBits.hasIntact(number);
   for (let index = 0; index < count; index += 1) {
     const lba = first + index;
     const mine = readBlock(left, sums.left, data.left, { index, lba });
     const theirs = readBlock(right, sums.right, data.right, { index, lba });
     if (!mine.isWritten && !theirs.isWritten) continue;
-    tally.noteBad("left", lba, mine.bad, mayBeTorn(left));
-    tally.noteBad("right", lba, theirs.bad, mayBeTorn(right));
+    tally.noteBad("left", lba, mine.bad, mayBeTorn(left, number));
+    tally.noteBad("right", lba, theirs.bad, mayBeTorn(right, number));
     tally.noteCompared(lba);
     if (mine.bytes.equals(theirs.bytes)) continue;
     const isWritten = { left: mine.isWritten, right: theirs.isWritten };
@@ -216,7 +253,10 @@ function readData(
   const offset = volume.data + BLOCK_BYTES * first;
   if (disk.digestAt !== undefined)
     return (index) => disk.digestAt?.(offset + BLOCK_BYTES * index) ?? { bytes: ZERO_BLOCK };
-  const data = readBytes(disk, offset, BLOCK_BYTES * count);
+  return blocksIn(readBytes(disk, offset, BLOCK_BYTES * count));
+}
+
+function blocksIn(data: Buffer): (index: number) => BlockContents {
   return (index) => ({ bytes: data.subarray(BLOCK_BYTES * index, BLOCK_BYTES * (index + 1)) });
 }
 

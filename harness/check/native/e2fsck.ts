@@ -3,14 +3,8 @@ import { open, rm } from "node:fs/promises";
 import { execa } from "execa";
 import type { FieldsOf } from "../../record/events.ts";
 import { messageOf } from "../../support/errors.ts";
-import { compareVolume, SUM_BYTES } from "../disk/block-compare.ts";
-import {
-  BLOCK_BYTES,
-  type DiskBytes,
-  readBytes,
-  readDisk,
-  type VolumeImage,
-} from "../disk/disk-image.ts";
+import { type CopySide, usedExtents } from "../disk/block-compare.ts";
+import { BLOCK_BYTES, type DiskBytes, readDisk } from "../disk/disk-image.ts";
 
 type Finding = Omit<FieldsOf<"fsck">, "host">;
 
@@ -38,11 +32,8 @@ export async function fsckCopy(disk: DiskBytes, options: FsckOptions): Promise<F
     const copy = vm.page?.copy ?? "without metadata";
     if (options.isOnlyCopy !== true && !["in-sync", "ahead", "behind"].includes(copy))
       return skipped(copy);
-    const side = { disk, vm, volume };
-    if (compareVolume(side, side, image.blocksPerExtent).badBlocks.other > 0)
-      return skipped("it has corrupt blocks");
-    await extract(disk, volume, image.blocksPerExtent, options.scratch);
-    return await fsck(options);
+    const isSound = await extract({ disk, vm, volume }, image.blocksPerExtent, options.scratch);
+    return isSound ? await fsck(options) : skipped("it has corrupt blocks");
   } catch (error: unknown) {
     return { result: "failed", why: messageOf(error) };
   } finally {
@@ -50,25 +41,20 @@ export async function fsckCopy(disk: DiskBytes, options: FsckOptions): Promise<F
   }
 }
 
-/** Copies the extents that hold a written block, or had a write in flight. */
-async function extract(
-  disk: DiskBytes,
-  volume: VolumeImage,
-  perExtent: number,
-  path: string,
-): Promise<void> {
+/** Copies the volume to a sparse file. Stops with false at a corrupt block. */
+async function extract(copy: CopySide, perExtent: number, path: string): Promise<boolean> {
   const file = await open(path, "w", 0o600);
-  const unwritten = Buffer.alloc(SUM_BYTES * perExtent);
+  const zeros = Buffer.alloc(BLOCK_BYTES * perExtent);
   try {
-    await file.truncate(BLOCK_BYTES * volume.blocks);
-    for (let first = 0; first < volume.blocks; first += perExtent) {
-      const sums = readBytes(disk, volume.sums + SUM_BYTES * first, unwritten.length);
-      if (sums.equals(unwritten) && !volume.intentBits.has(first / perExtent)) continue;
+    await file.truncate(BLOCK_BYTES * copy.volume.blocks);
+    for (const { first, bytes, isCorrupt } of usedExtents(copy, perExtent)) {
+      if (isCorrupt) return false;
+      if (bytes.equals(zeros)) continue;
       const at = BLOCK_BYTES * first;
-      const bytes = readBytes(disk, volume.data + at, BLOCK_BYTES * perExtent);
       const { bytesWritten } = await file.write(bytes, 0, bytes.length, at);
       if (bytesWritten < bytes.length) throw new Error(`${path}: the disk is full`);
     }
+    return true;
   } finally {
     await file.close();
   }

@@ -13,6 +13,7 @@ import { nameOf } from "../../../check/events.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
 import { guestStarts } from "../../../check/native/guest-starts.ts";
 import { RECOVERY_HOST } from "../../../record/dr.ts";
+import type { FieldsOf } from "../../../record/events.ts";
 import type { RunEvent } from "../../../record/types.ts";
 import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
@@ -108,17 +109,14 @@ function withFsck<Whole extends Rig>(
   path: string,
   isUnjournaled: boolean,
 ): Whole {
-  const scratch = join(nodes.bed.real.privateDir, "fsck.img");
-  const check = async (host: string): Promise<void> => {
+  const check = async (host: string): Promise<FieldsOf<"fsck">> => {
+    const scratch = join(nodes.bed.real.privateDir, `fsck-${host}.img`);
     const file = nodes.files.disks.get(host) ?? "";
     // A blank disk has no file before its host starts on it.
     const disk = existsSync(file) ? openFileDisk(host, file) : blankDisk(host);
     try {
       const isOnlyCopy = host === STORAGE;
-      rig.report("fsck", {
-        host,
-        ...(await fsckCopy(disk, { scratch, path, isUnjournaled, isOnlyCopy })),
-      });
+      return { host, ...(await fsckCopy(disk, { scratch, path, isUnjournaled, isOnlyCopy })) };
     } finally {
       disk.close();
     }
@@ -128,7 +126,7 @@ function withFsck<Whole extends Rig>(
     async audit(name: string) {
       if (name !== "divergence-at-end") return;
       await rig.audit?.(name);
-      for (const host of copies()) await check(host);
+      for (const finding of await Promise.all(copies().map(check))) rig.report("fsck", finding);
     },
   };
 }
