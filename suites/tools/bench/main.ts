@@ -26,6 +26,7 @@ import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { live } from "./live.ts";
 import { migrations } from "./lockstep.ts";
+import { finalAudit } from "./mirror/audit.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
 import { recoverySite } from "./mirror/recovery-site.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
@@ -70,6 +71,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "Reads, writes and commits on the mirror, `local`",
     measure: mirrorVolume,
   },
+  "final-audit": { title: "The final audit of PostgreSQL's disks, `local`", measure: finalAudit },
   "recovery-site": { title: "PostgreSQL with a recovery site, `local`", measure: recoverySite },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },

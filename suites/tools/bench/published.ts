@@ -35,7 +35,10 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes|peak/ },
-  "mirror-price": { rows: /pgbench|standby|nbdkit/ },
+  "mirror-price": {
+    rows: /^(pgbench|…|Layer|Control)/,
+    columns: ["Measurement", "Median (range)"],
+  },
   "mirror-volume": { rows: /^(?!.* against )/ },
   "recovery-site": { rows: /./ },
   "native-stalls": { rows: /longest stall/ },

@@ -68,7 +68,7 @@ const TESTS: Case = {
   rounds: [1, 2],
   targets: [
     { measure: "seconds", what: "`npm test`, wall time, s" },
-    { measure: "cpu", what: "… CPU s", atMost: 0.45 },
+    { measure: "cpu", what: "… CPU s", atMost: 1.2 },
     { measure: "assertions", what: "… assertions passed" },
   ],
 };

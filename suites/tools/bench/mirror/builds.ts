@@ -12,13 +12,18 @@ export interface Side {
   readonly at: Endpoint;
 }
 
-/** Host a is active in both. */
+/**
+ * Host a is active in both.
+ * @param otherRoot a build to use instead of the last release
+ */
 export async function withBothBuilds<Value>(
   bench: Bench,
   guest: string,
   use: (current: Side, released: Side) => Promise<Value>,
+  otherRoot?: string,
 ): Promise<Value> {
-  const api = pathToFileURL(join(await releasedRoot(bench.say), "dist/bin/harness/api.js")).href;
+  const root = otherRoot ?? (await releasedRoot(bench.say));
+  const api = pathToFileURL(join(root, "dist/bin/harness/api.js")).href;
   const released = (await import(api)) as { startCluster: typeof startCluster };
   return withRecords(async (out) => {
     const clusters: Cluster[] = [];

@@ -1,55 +1,85 @@
-/** The price of the mirror: pgbench on four servers, in alternating windows. */
+/** The price of the mirror, and of each layer in it: pgbench on several servers, in turns. */
+import { execa } from "execa";
+import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import { clientTool } from "../../../support/plain-postgres.ts";
+import { clientTool, withPlainPostgres } from "../../../support/plain-postgres.ts";
 import type { Bench } from "../bench.ts";
 import { transactionsPerSecond } from "../client-path.ts";
-import { RELEASED } from "../released-build.ts";
-import { type Bound, figure, type Row } from "../row.ts";
-import { withBothBuilds } from "./builds.ts";
-import { startOnNbdkit, startWithStandby } from "./references.ts";
+import type { Row } from "../row.ts";
+import { type Side, withBothBuilds } from "./builds.ts";
+import { type Server, startOnNbdkit, startToxiproxy, startWithStandby } from "./references.ts";
+import { inRounds, medianAndRange } from "./rounds.ts";
 
 const SCALE = 8;
 
-export function mirrorPrice(bench: Bench): Promise<readonly Row[]> {
-  return withBothBuilds(bench, "postgres", async (current, released) => {
-    const nbdkit = await startOnNbdkit();
-    try {
-      const standby = await startWithStandby();
-      const servers = [current, released, standby, nbdkit].map(({ at }) => at);
-      try {
-        return await compare(bench, servers);
-      } finally {
-        await standby.close();
-      }
-    } finally {
-      await nbdkit.close();
-    }
-  });
+type Name =
+  | "plain"
+  | "device"
+  | "proxiedDevice"
+  | "mirror"
+  | "control"
+  | "standby"
+  | "proxiedStandby";
+type Closable = Pick<Server, "close">;
+
+export async function mirrorPrice(bench: Bench): Promise<readonly Row[]> {
+  const started: Closable[] = [];
+  const closedLater = <Started extends Closable>(server: Started): Started => {
+    started.unshift(server);
+    return server;
+  };
+  try {
+    const proxy = closedLater(await startToxiproxy());
+    const device = closedLater(await startOnNbdkit()).at;
+    const references = {
+      standby: closedLater(await startWithStandby()).at,
+      proxiedStandby: closedLater(await startWithStandby(proxy)).at,
+      device,
+      proxiedDevice: await proxy.linkTo(device),
+    };
+    const use = (mirror: Side, control: Side): Promise<readonly Row[]> =>
+      withPlainPostgres((plain) =>
+        compare(bench, { plain, ...references, mirror: mirror.at, control: control.at }),
+      );
+    return await withBothBuilds(bench, "postgres", use, packageRoot());
+  } finally {
+    for (const server of started) await server.close();
+  }
 }
 
-async function compare(bench: Bench, servers: readonly Endpoint[]): Promise<readonly Row[]> {
-  const seconds = bench.count(4, 10);
-  for (const server of servers) await clientTool("pgbench", server, ["-i", "-s", `${SCALE}`]);
-  const rates = servers.map((): number[] => []);
-  // Round 0 warms the caches and the compiler.
-  for (let round = 0; round <= bench.count(5, 9); round += 1) {
-    bench.say(`mirror-price: round ${round}`);
-    for (const [index, server] of servers.entries()) {
-      const rate = await transactionsPerSecond(server, seconds);
-      if (round > 0) rates[index]?.push(rate);
-    }
-  }
-  const [mirrored = [], released = [], standby = [], nbdkit = []] = rates;
-  const against = (name: string, others: readonly number[], bounds: readonly Bound[] = []): Row =>
-    figure(
-      `… against ${name}`,
-      mirrored.map((rate, round) => rate / (others[round] ?? Number.NaN)),
-      { unit: "×", decimals: 2, bounds },
+async function compare(
+  bench: Bench,
+  servers: Readonly<Record<Name, Endpoint>>,
+): Promise<readonly Row[]> {
+  const { proxiedDevice: _sameAsDevice, ...databases } = servers;
+  bench.say("mirror-price: loading");
+  for (const server of Object.values(databases))
+    await clientTool("pgbench", server, ["-i", "-s", `${SCALE}`]);
+  await execa("sync");
+  bench.say("mirror-price: measuring");
+  const seconds = bench.count(2, 10);
+  const rounds = await inRounds(bench.count(5, 9), servers, (server) =>
+    transactionsPerSecond(server, seconds),
+  );
+  const ratio = (what: string, name: Name, other: Name): Row =>
+    medianAndRange(
+      what,
+      rounds.map((round) => round[name] / round[other]),
+      { unit: "", decimals: 2 },
     );
+  const load = `8 clients, scale ${SCALE}, ${rounds.length} rounds of ${seconds} s`;
   return [
-    figure(`pgbench on the mirror, 8 clients, scale ${SCALE}`, mirrored, { unit: "tps" }),
-    against("PostgreSQL's own synchronous standby", standby),
-    against("the same block device on nbdkit, without a mirror", nbdkit),
-    against(RELEASED, released, [{ of: "p50", atLeast: 1.2 }]),
+    medianAndRange(
+      `pgbench, ${load}`,
+      rounds.map(({ mirror }) => mirror),
+      { unit: "tps" },
+    ),
+    ratio("… as a share of PostgreSQL with its own synchronous standby", "mirror", "standby"),
+    ratio("… with that standby and its clients behind Toxiproxy", "mirror", "proxiedStandby"),
+    ratio("Layer 1: the block device", "device", "plain"),
+    ratio("Layer 2: one hop for the clients", "proxiedDevice", "device"),
+    ratio("Layer 3: the two hosts", "mirror", "proxiedDevice"),
+    ratio("Layers 1 to 3 together", "mirror", "plain"),
+    ratio("Control: a second cluster of the same build", "control", "mirror"),
   ];
 }

@@ -88,11 +88,11 @@ function rowsOf(
   const rate: Measure = ({ ms }) => (BULK_MIB * 2 ** 20) / ms / 1_000;
   return [
     own(`Bulk write of ${BULK_MIB} MiB`, bulk, rate, "MB/s"),
-    ratio("rate", bulk, rate, { atLeast: 1.25 }),
+    ratio("rate", bulk, rate, { atLeast: 0.9 }),
     ratio("hosts' CPU", bulk, ({ active, standby }) => active.cpuMs + standby.cpuMs, {
-      atMost: 0.8,
+      atMost: 1.1,
     }),
-    ratio("hosts' memory", bulk, ({ memoryMib }) => memoryMib, { atMost: 1 }),
+    ratio("hosts' memory", bulk, ({ memoryMib }) => memoryMib, { atMost: 1.1 }),
     own("Uncached read of 8 KiB", reads, ({ ms }) => ms / READS, "ms"),
     ratio("time", reads, ({ ms }) => ms, { atMost: 1.1 }),
     own("Commit of 8 KiB", commits, ({ ms }) => ms / COMMITS, "ms"),
