@@ -96,7 +96,7 @@ export const SETTINGS = {
   },
   level: {
     flag: "--level <n>",
-    help: "protection: 1 (swarm/pool), 2 or 3",
+    help: "protection: 1 (swarm/pool, swarm/native), 2 or 3",
     schema: v.pipe(
       v.picklist(["1", "2", "3"], "must be 1, 2 or 3"),
       v.transform((text) => Number(text) as 1 | 2 | 3),

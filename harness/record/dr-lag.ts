@@ -35,10 +35,15 @@ interface Report extends Omit<LagSample, "isLowerBound"> {
   readonly clockMs: number;
 }
 
+/** One instant, on the run's clock and on a host's. */
+type Reading = Pick<Report, "at" | "clockMs">;
+
 export class LagTracker {
   readonly #confirmed = new Map<number, Confirmed>();
   /** The epoch of each host that runs the guest or ships its last writes. */
   readonly #writers = new Map<string, number>();
+  /** The first report of each of those hosts. It relates the host's clock to the run's. */
+  readonly #firstReports = new Map<string, Reading>();
   /** The epoch that each site last reported. */
   readonly #siteEpochs = new Map<string, number>();
 
@@ -83,6 +88,7 @@ export class LagTracker {
   #endWriter(source: string, at: Micros): LagSample | null {
     const epoch = this.#writers.get(source);
     this.#writers.delete(source);
+    this.#firstReports.delete(source);
     return epoch === undefined ? null : this.#sample(epoch, at);
   }
 
@@ -92,7 +98,10 @@ export class LagTracker {
     if (before === undefined || this.#writers.get(source) !== epoch) return null;
     // A host's first confirmation ends a lag that began before its own meter did.
     const worstMs = before.by?.source === source ? report.worstMs : this.#sample(epoch, at).lagMs;
-    if (report.isKnown) this.#confirmed.set(epoch, confirmedBy(report, before));
+    const first = this.#firstReports.get(source) ?? report;
+    this.#firstReports.set(source, first);
+    const earlier = before.by?.source === source ? { ...before.by, at: before.at } : first;
+    if (report.isKnown) this.#confirmed.set(epoch, confirmedBy(report, earlier));
     const sample = this.#sample(epoch, at);
     return { ...sample, worstMs: Math.max(worstMs, sample.lagMs) };
   }
@@ -104,10 +113,10 @@ export class LagTracker {
   }
 }
 
-/** A slow clock would shorten the lag, so it is scaled by the clock's rate since `before`. */
-function confirmedBy({ source, at, lagMs, clockMs }: Report, before: Confirmed): Confirmed {
-  const elapsedMs = before.by?.source === source ? clockMs - before.by.clockMs : 0;
-  const microsPerMs = elapsedMs > 0 ? (at - before.at) / elapsedMs : 1_000;
+/** A slow clock would shorten the lag, so it is scaled by the clock's rate since `earlier`. */
+function confirmedBy({ source, at, lagMs, clockMs }: Report, earlier: Reading): Confirmed {
+  const elapsedMs = clockMs - earlier.clockMs;
+  const microsPerMs = elapsedMs > 0 ? (at - earlier.at) / elapsedMs : 1_000;
   const by = { source, clockMs: clockMs - lagMs };
   return { at: at - lagMs * microsPerMs, isLowerBound: false, by };
 }

@@ -155,6 +155,8 @@ export interface RandomPlans {
   plan?(request: RandomRequest): object;
   /** Scenario fields for one seed of the random profile that has the system's name. */
   scenario?(seed: number): Fields;
+  /** The same for the profile `native`. */
+  nativeScenario?(seed: number): Fields;
   /** What random plans may do to a system without `scenario`; see `Adapter.tolerates`. */
   readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
   /**

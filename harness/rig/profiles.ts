@@ -13,6 +13,7 @@ export const PROFILES = [
   "everything",
   "dr",
   "native",
+  "native-dr",
 ] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
@@ -116,6 +117,12 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     title: "a guest that reads its disk, among all faults and interrupted disk repairs",
     families: {},
     twoSites: 300,
+  },
+  // Drawn by native-dr-plan.ts.
+  "native-dr": {
+    title: "such a guest with a recovery site: moves among disk, host, LAN and WAN faults",
+    families: {},
+    twoSites: 200,
   },
   everything: {
     title: "all fault families",

@@ -1,6 +1,6 @@
 /**
  * One boot of a native guest that has a recovery site. It serves the host's requests to the copy of
- * the volume, and runs the program only while the site's role is `active`.
+ * the volume, and runs the program from the request `start` until the site's role changes.
  *
  * The program and the copy never write at the same time, so they share one numbering of writes.
  * Rule numbers refer to docs/internals/protocol.
@@ -31,8 +31,14 @@ const INCOMPLETE_MAX = 512;
 type Phase =
   /** `copy`: the site is a replica, or its role is being read or changed. */
   | { readonly name: "copy" | "stopped"; readonly guest?: undefined }
+  /** `reply` is sent once the program serves. */
+  | {
+      readonly name: "starting";
+      readonly guest: GuestProgram;
+      readonly reply: Omit<CopyReply, "lastWrite">;
+    }
   /** `releasing`: clients are cut off, and the page cache is written back for a planned move. */
-  | { readonly name: "starting" | "active" | "releasing"; readonly guest: GuestProgram };
+  | { readonly name: "active" | "releasing"; readonly guest: GuestProgram };
 
 export interface SiteOptions {
   readonly guestBlocks: number;
@@ -61,6 +67,7 @@ export class SiteMachine implements Program {
   /** Runs that have taken the copy's writes. */
   #runs = 0;
   #reportedFlushes = 0;
+  /** The site has not yet acted in any role during this boot. */
   #isBooting = true;
   #isFrozen = false;
   #isWoken = false;
@@ -88,14 +95,14 @@ export class SiteMachine implements Program {
   *#serveRequests(): Routine {
     const disk = this.#disk;
     const { role } = yield* disk.perform(loadRecord(disk));
-    yield* role === "active" ? this.#startGuest() : disk.perform(recoverInTurns(disk));
-    this.#isBooting = false;
+    if (role !== "active") yield* disk.perform(recoverInTurns(disk));
     for (;;) {
       yield () => this.#requests.length > 0;
       for (const { i: entry, request } of this.#requests.splice(0)) {
         const found = yield* this.#serve(request);
         const record = yield* disk.perform(loadRecord(disk));
-        this.#reply({ entry, record, lastWrite: disk.written, ...found });
+        if (request.kind === "start") yield* this.#startGuest({ entry, record });
+        else this.#reply({ entry, record, ...found });
       }
     }
   }
@@ -123,7 +130,13 @@ export class SiteMachine implements Program {
       if (number > completed) break;
       this.#incomplete.delete(lba);
     }
-    this.#phase.guest?.settle(completed);
+    const phase = this.#phase;
+    phase.guest?.settle(completed);
+    // No copy is made of half an installation (rule DR10).
+    if (phase.name === "starting" && phase.guest.isServing) {
+      this.#phase = { name: "active", guest: phase.guest };
+      this.#reply(phase.reply);
+    }
     this.#runner?.advance();
   }
 
@@ -181,12 +194,13 @@ export class SiteMachine implements Program {
     const role = request.kind === "assign" ? request.to.role : null;
     if (role === "released") yield* this.#writeBack();
     if (role !== null) this.#cutGuest("copy");
-    const found = yield* this.#disk.perform(serveInTurns(this.#disk, request));
-    if (role === "active") yield* this.#startGuest();
-    return found;
+    return yield* this.#disk.perform(serveInTurns(this.#disk, request));
   }
 
-  #reply(reply: CopyReply): void {
+  #reply(found: Omit<CopyReply, "lastWrite">): void {
+    const needsStart = found.record.role === "active" && this.#phase.name === "copy";
+    const reply = { ...found, needsStart, lastWrite: this.#disk.written };
+    this.#isBooting &&= needsStart;
     const newer = this.#sinceRead;
     const blocks = reply.blocks?.map(({ lba, data }) => ({ lba, data: newer?.get(lba) ?? data }));
     this.#sinceRead = null;
@@ -207,8 +221,8 @@ export class SiteMachine implements Program {
     return [...sums];
   }
 
-  /** Ends once the guest serves, so no copy is made of half an installation (rule DR10). */
-  *#startGuest(): Routine {
+  *#startGuest(reply: Omit<CopyReply, "lastWrite">): Routine {
+    invariant(reply.record.role === "active", "only an active site runs its program");
     yield () => this.#afterGuest === null;
     yield* this.#untilTaken();
     yield () => this.#completed >= this.#disk.written && this.#failure === null;
@@ -217,10 +231,8 @@ export class SiteMachine implements Program {
     guest.volume.written = this.#disk.written;
     guest.volume.flushes = this.#disk.flushes;
     if (this.#isFrozen) guest.setFrozen(true);
-    this.#phase = { name: "starting", guest };
+    this.#phase = { name: "starting", guest, reply };
     guest.start();
-    yield () => guest.isServing;
-    this.#phase = { name: "active", guest };
   }
 
   /** A planned move also keeps what the program has written without an fsync. */

@@ -55,6 +55,7 @@ const wanFrame = variants<WanFrame>({
 
 const copyRequest = variants<CopyRequest>({
   inspect: {},
+  start: {},
   sums: { first: uint32, count },
   read: { lbas: numbers },
   stage: { blocks, slots: numbers, commit: orNull(shape({ ...origin, count })) },

@@ -233,9 +233,16 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
   const { beds } = guestOf({ guest });
   const bed = asked.bed ?? beds.find(isSimulated) ?? "local";
   const profile = profileNamed(name);
-  const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
+  const ofLevel = SYSTEMS.find(
+    (system) => profile === "native" && level === 1 && system.level === level,
+  );
+  const system = asked.system === undefined ? (named ?? ofLevel ?? systemOf({})) : systemOf(asked);
   const isOwn = system.random?.scenario !== undefined;
-  if (isOwn ? profile !== "everything" && named !== system : named !== undefined) {
+  if (
+    isOwn
+      ? profile !== "everything" && profile !== "native" && named !== system
+      : named !== undefined
+  ) {
     const hint = `Use swarm/everything --system ${system.name}.`;
     throw new UsageError(`${system.name} has no profile ${name}`, hint);
   }
@@ -254,7 +261,8 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
   const draw = (seed: number): Plan => {
     if (profile !== null && !isOwn)
       return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
-    const fields = { system: system.name, level, swarm: true, ...system.random?.scenario?.(seed) };
+    const drawn = system.random?.[profile === "native" ? "nativeScenario" : "scenario"]?.(seed);
+    const fields = { system: system.name, level, swarm: true, ...drawn };
     return planRun(scenarioFrom(name, fields), { seed, bed });
   };
   const planFor = (seed: number): Plan => {

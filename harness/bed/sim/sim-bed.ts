@@ -131,6 +131,13 @@ export class SimBed implements Bed {
     return at;
   }
 
+  /** Ends the run at the first violated invariant. */
+  violated(name: string, detail: string, log: World["log"] = this.world.log): void {
+    if (this.isStopped) return;
+    log.report("invariant", "violation", { name, detail });
+    this.isStopped = true;
+  }
+
   /** A process exited on its own. */
   endedByItself(name: string, status: number): void {
     this.#process(name).kill();

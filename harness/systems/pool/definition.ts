@@ -14,7 +14,7 @@ import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { bootMsOf } from "../vm/guests/registry.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
-import { randomScenario } from "./random-scenario.ts";
+import { nativeScenario, randomScenario } from "./random-scenario.ts";
 
 /** Time allowed for reading the disk, booting the bundled guest and reconnecting a client. */
 const BOOT_ALLOWANCE_MS = 250;
@@ -36,7 +36,7 @@ export const pool: SystemDefinition = {
   },
   check,
   safetyChecks: ["one-instance", "fencing"],
-  random: { scenario: randomScenario },
+  random: { scenario: randomScenario, nativeScenario },
   vms: {
     failureTimeoutMs: (spec) => poolTiming(poolConfigOf(spec).timeout).timeout,
     migration: { moveData: moveDisk, requireSameVm },

@@ -18,7 +18,7 @@ import type { ClusterSpec, SiteName } from "../../rig/rig.ts";
 import { assumedDistance } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { wholeNumber } from "../../support/input/quantities.ts";
-import { isNative } from "../vm/guests/guest.ts";
+import { isNative, simulatedTraitsOf } from "../vm/guests/guest.ts";
 import { guestOf } from "../vm/guests/registry.ts";
 import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
 import { vmNamesOf } from "../vm/vms.ts";
@@ -73,7 +73,9 @@ export function poolConfigOf(spec: ClusterSpec): PoolConfig {
     volumes: [{ id: 0, blocks: spec.volumeBlocks }],
     timeout: spec.failureTimeout ?? defaultPoolTimeout(assumedDistance(spec).peer),
     bootDelay: spec.bootDelayMs,
-    ...(isNative(guestOf(spec)) && { readsDisk: true }),
+    ...((isNative(guestOf(spec)) || simulatedTraitsOf(guestOf(spec))?.readsDisk === true) && {
+      readsDisk: true,
+    }),
   };
 }
 

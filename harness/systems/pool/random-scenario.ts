@@ -3,6 +3,7 @@
  * overlapping faults that all heal.
  */
 import { forkRandom, type Random } from "../../workload/forked-random.ts";
+import { erratic } from "../vm/guests/uncached.ts";
 import { hostNames } from "./options.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -10,7 +11,16 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Heartbeats grow with the square of the pool's size, so large pools are drawn rarely. */
 const LARGE_POOL_ONE_IN = 25;
 
-export function randomScenario(seed: number): Fields {
+/** The same faults, with one VM whose guest reads its disk as it runs. */
+export function nativeScenario(seed: number): Fields {
+  const drawn = randomScenario(seed);
+  const { hosts } = drawn.options;
+  // With three round trips for each write, the guest could not keep up with the probe on a long link.
+  const topology = { ...drawn.topology, linkDelayMs: seed % 2 };
+  return { ...drawn, topology, guest: erratic.name, options: { hosts }, load: { valueBytes: 24 } };
+}
+
+export function randomScenario(seed: number): Fields & Record<"options" | "topology", Fields> {
   const random = forkRandom(seed, "pool");
   const hosts = 2 + random.below(random.below(LARGE_POOL_ONE_IN) === 0 ? 15 : 4);
   const vms = Array.from({ length: pick(random, [1, 1, 1, 2, 3]) }, () => ({

@@ -14,7 +14,9 @@ import { parcelOf, type World } from "../../bed/sim/world.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
 import { joinSwitch, linkMaker } from "../vm/sim/links.ts";
-import { UNWATCHED_PROGRAM } from "../vm/sim/program/watched-device.ts";
+import { watchReads } from "../vm/sim/program/guest-reads.ts";
+import { VolumeHistory } from "../vm/sim/program/volume-history.ts";
+import type { ProgramWatch } from "../vm/sim/program/watched-device.ts";
 import { SimSwitch } from "../vm/sim/sim-switch.ts";
 import { simSystemOf } from "../vm/sim/sim-system.ts";
 import { poolConfigOf, poolMembersOf } from "./options.ts";
@@ -32,6 +34,7 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const { world } = bed;
   const links: AnyLink[] = [];
   const ready = (name: string) => (): void => bed.ready(name);
+  const watchProgram = programWatcher(bed);
   const nodes = new Map(
     [...topology.hosts, ...topology.services].map((name) => {
       const source = `${topology.roles?.[name] ?? "host"} ${name}`;
@@ -42,7 +45,7 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
           source,
           spec,
           config,
-          watchProgram: () => UNWATCHED_PROGRAM,
+          watchProgram: () => watchProgram(name),
           ready: ready(name),
         }),
       ];
@@ -73,6 +76,18 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const view = new PoolView(bed, system);
   bed.bringUp([...nodes.values(), ...switches.values()], links);
   return createRig(bed, { ...system, isRedundant: () => view.isWhole() });
+}
+
+/** Checks what each boot of a native guest reads, against what it and earlier boots wrote. */
+function programWatcher(bed: SimBed): (host: string) => ProgramWatch {
+  const history = new VolumeHistory();
+  return (host) =>
+    history.follow(
+      watchReads(host, (detail) => bed.violated("last-write-read", detail)),
+      (_image, loss) => {
+        if (loss !== null) bed.violated("no-lost-ack", loss);
+      },
+    );
 }
 
 function joinPeers(

@@ -30,7 +30,7 @@ import type { LinkEnd } from "../../bed/sim/link.ts";
 import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
-import { simulatedTraitsOf } from "../vm/guests/guest.ts";
+import { isErratic, simulatedTraitsOf } from "../vm/guests/guest.ts";
 import { guestOf } from "../vm/guests/registry.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
 import { EventLoop } from "../vm/sim/event-loop.ts";
@@ -170,6 +170,8 @@ export class SimPoolProcess implements SimProcess {
     const machine = createSimulatedMachine(this.#world, {
       ...spec,
       traits,
+      isErratic: isErratic(guestOf(spec)),
+      source: this.source,
       factory: moduleFactoryOf(spec),
       draws,
       stalls: draws,

@@ -49,6 +49,6 @@ export class LagMeter {
     const lagMs = Math.ceil(now - (this.#oldestUnconfirmed ?? now));
     const worstMs = Math.max(lagMs, Math.ceil(this.#worst));
     this.#worst = 0;
-    return { lagMs, worstMs, isKnown: this.#isKnown, clockMs: Math.floor(now) };
+    return { lagMs, worstMs, isKnown: this.#isKnown, clockMs: Math.round(now * 1_000) / 1_000 };
   }
 }

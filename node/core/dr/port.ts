@@ -3,7 +3,7 @@
  * (receiver.ts) reach their host in disaster recovery. host/dr-host.ts implements it, and tests
  * supply their own.
  */
-import type { Instant, Lba } from "../units.ts";
+import type { Instant } from "../units.ts";
 import type {
   BlockAddress,
   CopyReply,
@@ -11,6 +11,7 @@ import type {
   DrCommand,
   DrConfig,
   DrNote,
+  SavedPart,
 } from "./contract/messages.ts";
 
 type SiteNote =
@@ -35,8 +36,8 @@ export interface SitePort {
   request(request: CopyRequest, done: (reply: CopyReply) => void): void;
   /** Waits until all writes seen so far are durable on every disk of this site that needs them. */
   whenDurable(done: () => void): void;
-  /** Copies guest blocks to a file beside the disk. `error` is null on success. */
-  save(name: string, lbas: readonly Lba[], done: (error: string | null) => void): void;
+  /** Appends guest blocks to a file beside the disk. `error` is null on success. */
+  save(part: SavedPart, done: (error: string | null) => void): void;
   /** A bounded number of the blocks that are known to be corrupt on the disk in use. */
   corrupt(): readonly BlockAddress[];
   /** Reads the whole disk, so that `corrupt` knows all its damage. Replaces an earlier call. */

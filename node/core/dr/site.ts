@@ -22,6 +22,7 @@ import { DR_VOLUME } from "./copy.ts";
 import { LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 import { Receiver } from "./receiver.ts";
+import { saveVolume } from "./save-volume.ts";
 import { Shipper } from "./shipper.ts";
 import { WAN_TIMEOUT_MS, type Wan, type WanLink } from "./wan.ts";
 
@@ -39,6 +40,12 @@ interface Session {
   readonly receiver?: Receiver;
 }
 
+/** The role `active` is durable, but counts only once the program serves (rule DR10). */
+interface Start {
+  readonly record: SiteRecord;
+  phase: "listening" | "requested";
+}
+
 export class Site {
   /** The durable record. Null until it has been read. */
   record: SiteRecord | null = null;
@@ -50,6 +57,10 @@ export class Site {
   #session: Session | null = null;
   /** The record is being read or written. No other transition starts meanwhile. */
   #isTransitioning = false;
+  /** The last stage of a transition. Only a later promotion of the other site interrupts it. */
+  #start: Start | null = null;
+  /** A switch or the other site has reported its epoch. */
+  #hasLearntEpoch = false;
   /** The operator's promotion command that awaits its reply. */
   #command: DrCommand | null = null;
   /** The whole disk has been read since that command. */
@@ -86,10 +97,11 @@ export class Site {
 
   /** Only a forced promotion replaces a site that is still active. */
   onSwitchEpoch(epoch: number): void {
-    if (this.record?.role === "active") this.#learnEpoch(epoch, true);
+    if ((this.#start ?? this).record?.role === "active") this.#learnEpoch(epoch, true);
   }
 
   #learnEpoch(epoch: number, isForced: boolean): void {
+    this.#hasLearntEpoch = true;
     if (epoch > this.#latestPromotion.epoch) this.#latestPromotion = { epoch, isForced };
   }
 
@@ -164,12 +176,13 @@ export class Site {
   /** Takes the next step that the site's role calls for. Stepping down comes first. */
   advance(): void {
     if (this.#session !== null && !this.#wan.links.has(this.#session.link.conn)) this.#endSession();
-    if (this.record === null || this.#isTransitioning) return;
-    this.record = this.#session?.receiver?.committed ?? this.record;
-    const { record } = this;
     for (const { peer } of this.#wan.links.values()) {
       if (peer !== null) this.#learnEpoch(peer.epoch, peer.isForced);
     }
+    if (this.#start !== null) this.#advanceStart(this.#start);
+    if (this.record === null || this.#isTransitioning) return;
+    this.record = this.#session?.receiver?.committed ?? this.record;
+    const { record } = this;
     if (this.#latestPromotion.epoch > record.epoch) this.#demote(record);
     else if (record.epoch === 0 && this.#port.config.site === "primary") this.#promote(0, false);
     else if (this.#session?.receiver?.hasAllWrites === true && this.#isIntact())
@@ -211,9 +224,29 @@ export class Site {
 
   #transition(request: CopyRequest): void {
     this.#isTransitioning = true;
-    this.#port.request(request, ({ record }) =>
-      this.#port.whenDurable(() => this.#onRecordDurable(record)),
+    this.#port.request(request, ({ record, needsStart }) =>
+      this.#port.whenDurable(() => {
+        if (needsStart === true) this.#start = { record, phase: "listening" };
+        else this.#onRecordDurable(record);
+      }),
     );
+  }
+
+  /** A replaced site steps down, whether its program has yet to start or never does (rule DR14). */
+  #advanceStart(start: Start): void {
+    if (this.#latestPromotion.epoch > start.record.epoch) {
+      this.#start = null;
+      this.#replyToCommand("refused", "the other site was promoted meanwhile");
+      this.#demote(start.record);
+    } else if (start.phase === "listening" && this.#hasLearntEpoch) {
+      start.phase = "requested";
+      const serve = (): void => {
+        if (this.#start !== start) return;
+        this.#start = null;
+        this.#onRecordDurable(start.record);
+      };
+      this.#port.request({ kind: "start" }, () => this.#port.whenDurable(serve));
+    }
   }
 
   #onRecordDurable(record: SiteRecord): void {
@@ -310,10 +343,7 @@ export class Site {
       this.#nextSaveAt = port.now() + SAVE_RETRY_MS;
       this.#isTransitioning = false;
     };
-    port.request({ kind: "sums", first: 0, count: port.guestBlocks }, ({ sums = [] }) => {
-      const lbas = sums.map(([lba]) => lba);
-      port.save(`epoch-${record.dataEpoch}`, lbas, saved);
-    });
+    saveVolume(port, `epoch-${record.dataEpoch}`, saved);
   }
 
   /** A planned promotion needs the other site, so a long silence refuses it. */

@@ -227,18 +227,15 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
       );
       return;
     }
-    case "save-blocks": {
+    case "save-blocks":
+    case "save-part": {
       const { token } = effect;
-      options.save(
-        effect.page,
-        effect.blocks,
-        (saved) =>
-          loop.dispatch(
-            "error" in saved
-              ? { kind: "save-failed", token, code: saved.error }
-              : { kind: "blocks-saved", token, file: saved.file },
-          ),
-        effect.name,
+      options.save(effect, (saved) =>
+        loop.dispatch(
+          "error" in saved
+            ? { kind: "save-failed", token, code: saved.error }
+            : { kind: "blocks-saved", token, file: saved.file },
+        ),
       );
       return;
     }

@@ -20,6 +20,20 @@ await t.test("the plans pass at both levels", LONG, async (t) => {
   }
 });
 
+await t.test("the plans pass in a pool and with a recovery site", LONG, async (t) => {
+  const cwd = t.testdir();
+  const plans = {
+    "swarm/native --level 1 --seed 2": "restarts in a pool",
+    "swarm/native-dr --seed 6": "the program refuses the data of the replaced site",
+    "swarm/native-dr --seed 27": "the replaced site's guest runs on its peer's disk",
+    "swarm/native-dr --seed 72": "a host with a slow clock reports its first lag",
+  };
+  for (const [words, what] of Object.entries(plans)) {
+    const { status, out } = await commandHere(cwd, "run", ...words.split(" "));
+    t.equal(status, 0, what, { out });
+  }
+});
+
 await t.test("a simulation that stops before its baseline still ends", async (t) => {
   const phases: string[] = [];
   const status = { isSteady: false, failures: 0, replies: 0, fastestUs: null, periodUs: 1 };

@@ -102,6 +102,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     barred: null,
     isClaiming: false,
     isDetached: false,
+    isBackingOff: false,
     follower: null,
     commitsUnderWay: 0,
     lockstep: null,

@@ -28,7 +28,6 @@ import {
   peerCurrent,
 } from "../../../harness/systems/pair/invariants/copies.ts";
 import type { BlockKey } from "../../../harness/systems/pair/invariants/disk-image.ts";
-import { ReadWatch } from "../../../harness/systems/pair/invariants/guest-reads.ts";
 import {
   intakeHasRight,
   promiseCoversLease,
@@ -37,6 +36,7 @@ import {
 import { oneGrant, oneRight, oneRunner } from "../../../harness/systems/pair/invariants/rights.ts";
 import { RULES } from "../../../harness/systems/pair/invariants/rules.ts";
 import { sessionTruth } from "../../../harness/systems/pair/invariants/session-truth.ts";
+import { ReadWatch } from "../../../harness/systems/vm/sim/program/guest-reads.ts";
 import type { Right } from "../../../node/core/disk/page.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";
@@ -330,6 +330,7 @@ await t.test("every invariant has a test", async (t) => {
     "./lockstep-rules.test.js",
     "./page-rules.test.js",
     "./damage-rules.test.js",
+    "./site-rules.test.js",
   ];
   const text = files.map((file) => readFileSync(new URL(file, import.meta.url), "utf8")).join("");
   for (const rule of RULES) t.ok(text.includes(`t.test("${rule}"`), rule);

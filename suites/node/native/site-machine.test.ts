@@ -14,7 +14,7 @@ import { storedOf } from "../../support/native.ts";
 const BLOCKS = 1_100;
 const nothing = (): void => undefined;
 const filled = (byte: number) => new Uint8Array(BLOCK_SIZE).fill(byte);
-const assign = (role: "active" | "released"): CopyRequest => ({
+const assign = (role: "active" | "released" | "replica"): CopyRequest => ({
   kind: "assign",
   to: { role, epoch: 2, isForced: false, hasUnshipped: false },
   lineage: "own",
@@ -77,12 +77,13 @@ class Host {
   }
 
   async step(request?: CopyRequest): Promise<void> {
+    const answers = this.#answers.splice(0);
     const result = this.machine.run(request ? [{ kind: "dr", request, i: 1, t: 0 }] : []);
     this.writes.push(...result.writes);
     this.replies.push(...(result.replies ?? []));
     this.largestRun = Math.max(this.largestRun, result.writes.length);
     if (!this.isDiskStalled) this.machine.settle(this.writes.at(-1)?.number ?? 0);
-    for (const answer of this.#answers.splice(0)) answer();
+    for (const answer of answers) answer();
     await setImmediate();
   }
 
@@ -110,7 +111,8 @@ class Host {
 
 async function activeHost() {
   const host = new Host();
-  const early = await host.reply(assign("active"));
+  await host.reply(assign("active"));
+  const early = await host.reply({ kind: "start" });
   const { guest } = host;
   if (guest === undefined) throw new Error("the guest did not start");
   guest.isServing = true;
@@ -154,6 +156,19 @@ await t.test("a large batch waits for a slow disk", async (t) => {
 await t.test("a promotion ends when the program serves", async (t) => {
   const { early, late } = await activeHost();
   t.same([early, late?.record.role], [undefined, "active"]);
+});
+
+await t.test("a site that boots as active reports its role without its program", async (t) => {
+  const host = new Host((await activeHost()).host.writes);
+  t.has(await host.reply({ kind: "inspect" }), { record: { role: "active" }, needsStart: true });
+  t.equal(host.guest, undefined);
+});
+
+await t.test("a site steps down while its program is still starting", async (t) => {
+  const host = new Host();
+  await host.reply(assign("active"));
+  t.equal(await host.reply({ kind: "start" }), undefined);
+  t.has(await host.reply(assign("replica")), { record: { role: "replica" }, needsStart: false });
 });
 
 await t.test("a read for the catch-up returns a write that overtook it", async (t) => {

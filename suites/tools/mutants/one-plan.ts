@@ -21,7 +21,7 @@ export function planOf({ name, seed, isShort = false }: Turn, level: Level): Pla
   const place = { cwd: ".", env: {}, signal: new AbortController().signal };
   const workload = isShort ? "short" : undefined;
   const asked = { name, bed: "sim", workload, bootMs: 0, out: "", commit: "" } as const;
-  return prepareRuns(asked, place).planFor(seed);
+  return prepareRuns(level === 1 ? { ...asked, level } : asked, place).planFor(seed);
 }
 
 /**

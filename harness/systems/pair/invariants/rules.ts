@@ -37,6 +37,7 @@ export const RULES = [
   "scrub-reports",
   "last-write-read",
   "reply-has-lease",
+  "served-or-saved",
 ] as const;
 export type RuleName = (typeof RULES)[number];
 

@@ -9,17 +9,18 @@ import type { RandomRequest } from "../../../rig/definition.ts";
 import { PROFILE_TABLE } from "../../../rig/profiles.ts";
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";
+import type { DrawnPlan } from "./native-plan.ts";
 import { drawFailureTimeout, drawLoad } from "./settings.ts";
 
 const WAN = { on: "dr", channels: ["wan"] } as const;
 
-export function planDr({ seed, level, loadFor }: RandomRequest): object {
+export function planDr({ seed, level, loadFor }: RandomRequest, roundOf = drawRound): DrawnPlan {
   const draws = planDraws(seed, "dr/topology");
   const name = draws.chance(300) ? "bulky" : "short";
   const sites = draws.chance(PROFILE_TABLE.dr.twoSites) ? (["a", "b"] as const) : (["a"] as const);
   const load = loadFor(name, { sites, keys: "shared" });
   const rounds = Array.from({ length: draws.between(1, 3) }, (_, round) =>
-    drawRound(planDraws(seed, `dr/round ${round}`), round % 2 === 0),
+    roundOf(planDraws(seed, `dr/round ${round}`), round % 2 === 0),
   );
   return {
     topology: {
@@ -46,7 +47,7 @@ export function planDr({ seed, level, loadFor }: RandomRequest): object {
 }
 
 /** Faults, then a promotion, and sometimes a fault in the middle of it. */
-function drawRound(draws: PlanDraws, isFailover: boolean): readonly DrawnStep[] {
+export function drawRound(draws: PlanDraws, isFailover: boolean): readonly DrawnStep[] {
   const after = (event: string, maxMs: number, step: DrawnStep): DrawnStep => ({
     ...("fault" in step ? { intoWriteUs: null, forMs: draws.between(50, 1_500) } : {}),
     atMs: null,

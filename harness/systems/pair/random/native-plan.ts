@@ -24,17 +24,23 @@ const VOLUME_BLOCKS = 768;
 const VALUE_BYTES = 24;
 
 /** @param everything the plan of the same seed in that profile */
-export function planNative({ seed, level, loadFor }: RandomRequest, everything: DrawnPlan): object {
+export function planNative(request: RandomRequest, everything: DrawnPlan): object {
+  const { seed, level } = request;
   const guest = level === 3 ? checkpointed : uncached;
   const draws = planDraws(seed, "native");
   const plan = draws.chance(level === 3 ? ALL_FAMILIES_AT_LEVEL_3 : ALL_FAMILIES)
     ? everything
     : withRepairs(everything, draws);
-  const { sites = ["a"], keys = "shared" } = everything.workload.spec;
+  return withStandIn(plan, guest.name, request);
+}
+
+/** Gives a plan a simulated guest, with a volume and a load that suit it. */
+export function withStandIn(plan: DrawnPlan, guest: string, { loadFor }: RandomRequest): object {
+  const { sites = ["a"], keys = "shared" } = plan.workload.spec;
   const load = loadFor("short", { sites, keys });
   return {
     ...plan,
-    topology: { ...plan.topology, guest: guest.name, volumeBlocks: VOLUME_BLOCKS },
+    topology: { ...plan.topology, guest, volumeBlocks: VOLUME_BLOCKS },
     workload: { name: "short", ...load, spec: { ...load.spec, valueBytes: VALUE_BYTES } },
   };
 }

@@ -14,6 +14,7 @@ import type { DrawnStep } from "./episode.ts";
 import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";
 import { greySteps } from "./grey-steps.ts";
 import { type Flips, inLockstep } from "./lockstep-steps.ts";
+import { planNativeDr } from "./native-dr-plan.ts";
 import { type DrawnPlan, planNative } from "./native-plan.ts";
 import { FAST_SCRUB, scrubSteps, withSectorDamage } from "./sector-damage.ts";
 import { drawBurst, drawFailureTimeout, drawLoad } from "./settings.ts";
@@ -59,6 +60,7 @@ const FAULTS_MAX = 30_000;
 
 export function randomPlan(request: RandomRequest): object {
   if (request.profile === "dr") return planDr(request);
+  if (request.profile === "native-dr") return planNativeDr(request);
   if (request.profile !== "native") return planFamilies(request);
   return planNative(request, planFamilies({ ...request, profile: "everything" }, false));
 }

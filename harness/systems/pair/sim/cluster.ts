@@ -28,11 +28,12 @@ import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { noHost } from "../../../rig/targets.ts";
 import { DivergenceMeter } from "../../vm/divergence/meter.ts";
-import { simulatedTraitsOf } from "../../vm/guests/guest.ts";
+import { isErratic, simulatedTraitsOf } from "../../vm/guests/guest.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
 import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
 import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
+import type { SitesWatch } from "../invariants/sites.ts";
 import { UNWATCHED, type Watch } from "../invariants/watch.ts";
 import { drConfigOf, HOSTS, pairMembersOf, recoveryHostsOf } from "../members.ts";
 import { withCopyAge } from "./copy-age.ts";
@@ -68,6 +69,7 @@ export interface ClusterOptions {
   readonly factory: MachineFactory | null;
   readonly makeCore: MakeCore;
   readonly watchOf: (world: World, hosts: SimVm["hosts"]) => Watch;
+  readonly sites: SitesWatch;
   readonly exited: (process: string, status: number) => void;
 }
 
@@ -153,6 +155,8 @@ function buildVms(
         factory,
         makeCore,
         watch: isPaired ? watch : UNWATCHED,
+        sites: options.sites,
+        isErratic: isErratic(guestOf(spec)),
         machines: spec,
         ready() {
           // A host connects once it has opened the files of all its VMs.

@@ -4,6 +4,7 @@
  */
 
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
+import type { Block } from "../../../../node/core/dr/contract/messages.ts";
 import type { DiskEffect } from "../../../../node/core/pair/contract/contract.ts";
 import { attempt } from "../../../../node/ports/disk.ts";
 import type { World } from "../../../bed/sim/world.ts";
@@ -21,6 +22,8 @@ interface Options extends CommitQueueOptions {
   readonly host: string;
   /** Drops the disk's write cache and clears its failed state. */
   readonly reopen: () => void;
+  /** The volume of a replaced site is durable in a file. */
+  readonly saved: (blocks: readonly Block[]) => void;
   /** The scrub, a background check of the disk, has advanced by this many block addresses. */
   readonly scrubbed: (blocks: number) => void;
 }
@@ -36,6 +39,7 @@ export function createHostDisk(world: World, options: Options) {
       if (isAlive()) action();
     });
   };
+  const save = createSaver(options);
   const probed = (error: string | null): void => deliver({ kind: "disk-probed", error });
   const probe = (): void => {
     options.reopen();
@@ -68,11 +72,9 @@ export function createHostDisk(world: World, options: Options) {
         }
         case "read-blocks":
           return queue.readBlocks(effect.token, effect.volume, effect.lbas);
-        case "save-blocks": {
-          // The simulator injects no faults into saved blocks.
-          const file = `saved by ${options.host}`;
-          return later(SAVE_US, () => deliver({ kind: "blocks-saved", token: effect.token, file }));
-        }
+        case "save-blocks":
+        case "save-part":
+          return later(SAVE_US, () => save(effect));
         case "check-disk": {
           const result = attempt(() => store.check(effect.slice));
           if (!("error" in result)) options.scrubbed(result.next - effect.slice.first);
@@ -84,6 +86,19 @@ export function createHostDisk(world: World, options: Options) {
           return later(CHECK_US, reload);
       }
     },
+  };
+}
+
+/** The simulator injects no faults into saved blocks. */
+function createSaver({ host, saved, dispatch }: Options) {
+  let blocks: Block[] = [];
+  return (effect: Extract<DiskEffect, { readonly kind: `save-${string}` }>): void => {
+    if (effect.kind === "save-part") {
+      if (effect.part.isFirst) blocks = [];
+      blocks.push(...effect.part.blocks);
+      if (effect.part.isLast) saved(blocks);
+    }
+    dispatch({ kind: "blocks-saved", token: effect.token, file: `saved by ${host}` });
   };
 }
 

@@ -19,12 +19,18 @@ import {
   type SimulatedMachine,
 } from "../../vm/sim/machines.ts";
 import { createStalls } from "../../vm/sim/sim-machine.ts";
+import type { SitesWatch } from "../invariants/sites.ts";
 import type { Watch } from "../invariants/watch.ts";
 
-interface Options extends Pick<MachineWiring, "factory" | "draws" | "stalls" | "hostClock"> {
+interface Options
+  extends Pick<
+    MachineWiring,
+    "factory" | "draws" | "stalls" | "hostClock" | "isErratic" | "source"
+  > {
   readonly config: HostConfig;
   readonly machines: Pick<ClusterSpec, "memoryPages" | "stallMs">;
   readonly watch: Watch;
+  readonly sites: SitesWatch;
   readonly standstill: Standstill;
   /** These two are undefined while the host is down. */
   readonly peek: () => HostPeek | undefined;
@@ -39,7 +45,7 @@ export class HostMachine {
   readonly #volumes: HostVolumes;
 
   constructor(world: World, options: Options) {
-    const { config, watch, peek, sums } = options;
+    const { config, watch, sites, peek, sums } = options;
     this.#loop = new EventLoop(world, { ...options, process: config.host });
     const dispatch = dispatcherOf(this.#loop, options);
     const contents = contentsOfDisk(
@@ -57,7 +63,10 @@ export class HostMachine {
       dispatch,
       openVolume: (vmBoot, volume) => this.#volumes.open(vmBoot, volume),
       siteChecksums: config.dr && (() => started(peek()).guestChecksumsOf(GUEST_VOLUME)),
-      watchProgram: (vmBoot) => watch.programStarted(config.host, vmBoot),
+      watchProgram(vmBoot) {
+        const inPair = watch.programStarted(config.host, vmBoot);
+        return config.dr === undefined ? inPair : sites.programStarted(config.dr.site, inPair);
+      },
     });
   }
 

@@ -39,6 +39,7 @@ import {
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
 import type { Outlet } from "../../vm/sim/links.ts";
+import type { SitesWatch } from "../invariants/sites.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, drawIds, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
@@ -60,7 +61,9 @@ export interface SimHostOptions {
   readonly factory: MachineFactory | null;
   readonly machines: Pick<ClusterSpec, "memoryPages" | "stallMs">;
   readonly makeCore: MakeCore;
+  readonly isErratic: boolean;
   readonly watch: Watch;
+  readonly sites: SitesWatch;
   /** Called when the host starts to accept and dial connections. */
   readonly ready: () => void;
   /** Called when the process ends by itself. */
@@ -113,6 +116,7 @@ export class SimHost implements SimProcess {
       ...options,
       draws: this.#draws,
       stalls: drawsOf(world, `${this.source}/machine`),
+      source: this.source,
       hostClock: this.clock,
       standstill: this.#standstill,
       peek: () => this.#core?.peek(),
@@ -246,6 +250,7 @@ export class SimHost implements SimProcess {
     this.#driver = createHostDisk(this.#world, {
       host,
       scrubbed: (blocks) => this.#options.watch.scrubbed(this.name, blocks),
+      saved: (blocks) => this.#options.sites.saved(config.dr?.site ?? "primary", blocks),
       reopen: () => this.#disk.reopen(),
       disk: { flush: this.#flush },
       store,
@@ -321,10 +326,12 @@ export class SimHost implements SimProcess {
   }
 
   #perform(effects: readonly HostEffect[]): void {
+    const { config, sites } = this.#options;
     const isCut = effects.length > 1 && this.#armed?.() === true;
     const whole = isCut ? 1 + this.#draws.below(effects.length - 1) : effects.length;
     for (const effect of isCut ? effects.slice(0, whole) : effects) {
       this.#options.watch.effect(this.name, effect);
+      if (config.dr !== undefined) sites.effect(config.dr.site, effect);
       this.#start(effect);
     }
     if (isCut) this.kill();
@@ -346,6 +353,7 @@ export class SimHost implements SimProcess {
       case "read-blocks":
       case "read-range":
       case "save-blocks":
+      case "save-part":
       case "check-disk":
       case "probe-disk":
       case "reload-disk":

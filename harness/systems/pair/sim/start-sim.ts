@@ -10,6 +10,7 @@ import { simulatedTraitsOf } from "../../vm/guests/guest.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { moduleFactoryOf } from "../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
+import { SitesWatch } from "../invariants/sites.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
 import { type SimPairRig, simRigOf } from "./sim-rig.ts";
@@ -57,17 +58,17 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
       maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
       readsDisk: simulatedTraitsOf(guestOf(spec))?.readsDisk,
       isCompared: spec.release === "compared",
-      violated(name, detail) {
-        if (bed.isStopped) return;
-        log.report("invariant", "violation", { name, detail });
-        bed.isStopped = true;
-      },
+      violated: (name, detail) => bed.violated(name, detail, log),
     });
   const cluster: Cluster = buildCluster(bed, {
     spec,
     factory: options.factory ?? moduleFactoryOf(spec),
     makeCore: options.makeCore ?? makeCore,
     watchOf,
+    sites: new SitesWatch({
+      refusesReplacedData: spec.seed % 2 === 0,
+      violated: (name, detail) => bed.violated(name, detail),
+    }),
     exited: (name, status) => bed.endedByItself(name, status),
   });
   const rig: SimPairRig = simRigOf(bed, cluster, {

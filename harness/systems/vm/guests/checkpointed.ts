@@ -6,11 +6,19 @@ import { kv } from "./kv.ts";
 import { supportExcept } from "./support.ts";
 import { uncached } from "./uncached.ts";
 
+const PAIR_ONLY = { why: "it runs only on a pair", instead: "Use another guest." };
+
 export const checkpointed: SimulatedGuest = {
   ...kv,
   kind: "simulated",
   name: "checkpointed",
   summary: "the key-value guest under a simulated emulator, replicated by checkpoints",
-  ...supportExcept({ ...uncached.refusals, level3: undefined, steps: CHECKPOINTED.steps }),
+  ...supportExcept({
+    ...uncached.refusals,
+    level1: PAIR_ONLY,
+    dr: PAIR_ONLY,
+    level3: undefined,
+    steps: CHECKPOINTED.steps,
+  }),
   simulatedAs: CHECKPOINT_TRAITS,
 };

@@ -29,6 +29,8 @@ export interface WasmGuest extends GuestBase {
 export interface SimulatedGuest extends GuestBase {
   readonly kind: "simulated";
   readonly simulatedAs: MachineTraits;
+  /** Its program has the habits of sim/program/erratic.ts. */
+  readonly isErratic?: true;
   /** The path of the module that a simulated emulator executes. */
   wasm?(): string;
 }
@@ -97,6 +99,10 @@ export function programOf(guest: GuestDefinition): HostedProgram | undefined {
 /** The path of the WebAssembly module that the guest executes, if any. */
 export function moduleOf(guest: GuestDefinition): string | undefined {
   return isNative(guest) ? undefined : guest.wasm?.();
+}
+
+export function isErratic(guest: GuestDefinition): boolean {
+  return guest.kind === "simulated" && guest.isErratic === true;
 }
 
 export function simulatedTraitsOf(guest: GuestDefinition): MachineTraits | undefined {

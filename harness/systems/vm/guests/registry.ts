@@ -18,13 +18,13 @@ import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
 import { sqlite } from "./sqlite.ts";
-import { uncached } from "./uncached.ts";
+import { erratic, uncached } from "./uncached.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm.ts";
 
 export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 
 /** These test Faultline's own hosts in the simulator, and are not listed. */
-const STAND_INS: readonly GuestDefinition[] = [uncached, checkpointed];
+const STAND_INS: readonly GuestDefinition[] = [uncached, erratic, checkpointed];
 
 /** One example of each kind of file that `--guest` takes. */
 export const GUEST_FILES: readonly GuestDefinition[] = [

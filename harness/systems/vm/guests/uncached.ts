@@ -1,4 +1,4 @@
-/** Defines the guest of `swarm/native`, which stands in for a native program in the simulator. */
+/** Defines the guests that stand in for a native program in the simulator. */
 import { PROGRAM_TRAITS } from "../../../../node/core/machine/traits.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { SimulatedGuest } from "./guest.ts";
@@ -6,10 +6,6 @@ import { supportExcept } from "./support.ts";
 
 const NO_MEMORY = "the host has no access to a native program's memory";
 const VOLUME_BLOCKS_MIN = 512;
-const PAIR_ONLY = {
-  why: "it runs only as the one VM of a Level 2 pair",
-  instead: "Use --level 2, or another guest.",
-};
 const SIM_ONLY = { why: "it is a simulated program", instead: "Use --bed sim, or --guest redis." };
 
 export const uncached: SimulatedGuest = {
@@ -17,10 +13,8 @@ export const uncached: SimulatedGuest = {
   name: "uncached",
   summary: "a simulated native program that reads its disk for every request",
   ...supportExcept({
-    level1: PAIR_ONLY,
-    level3: PAIR_ONLY,
-    dr: PAIR_ONLY,
-    vms: PAIR_ONLY,
+    level3: { why: NO_MEMORY, instead: "Use --level 2, or another guest." },
+    vms: { why: "it runs only as a single VM", instead: "Leave --vms out." },
     local: SIM_ONLY,
     compose: SIM_ONLY,
     ssh: SIM_ONLY,
@@ -33,4 +27,11 @@ export const uncached: SimulatedGuest = {
     const message = `the guest uncached needs ${VOLUME_BLOCKS_MIN} blocks or more`;
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Raise topology.volumeBlocks." });
   },
+};
+
+export const erratic: SimulatedGuest = {
+  ...uncached,
+  name: "erratic",
+  summary: "like uncached, but it also writes zeros over data and sometimes fails to start",
+  isErratic: true,
 };

@@ -29,6 +29,9 @@ export interface MachineWiring extends Omit<SimMachineOptions, "factory"> {
   /** Null for a native program. */
   readonly factory: MachineFactory | null;
   readonly spec: Pick<MachineSpec, "volumes" | "isEachSummed">;
+  readonly isErratic: boolean;
+  /** The host, as events name it. */
+  readonly source: string;
   readonly timers: Timers;
   readonly hostClock: HostClock;
   readonly timing: Pick<Timing, "beat" | "lease">;
@@ -42,7 +45,7 @@ export interface MachineWiring extends Omit<SimMachineOptions, "factory"> {
 const FORWARDER_TURN_US = 60;
 
 export function createSimulatedMachine(world: World, wiring: MachineWiring): SimulatedMachine {
-  const { traits, factory, draws, watchProgram } = wiring;
+  const { traits, factory, draws, watchProgram, isErratic, source } = wiring;
   const { clock } = world;
   const shared = { ...wiring, ...callbacksFor(wiring.dispatch) };
   if (traits?.hasOwnNetwork === true) {
@@ -50,11 +53,22 @@ export function createSimulatedMachine(world: World, wiring: MachineWiring): Sim
       () => clock.now(),
       (act) => clock.after(draws.between(1, FORWARDER_TURN_US), act),
     );
+    const reportNotStarted = (why: string): void => {
+      world.log.report(source, "guest-not-started", { vm: world.vm, cause: "exit", why });
+    };
     return new NativeClient({
       ...shared,
       route: routeThrough(gate, wiring),
       createProgram: (boot) =>
-        new SimProgram({ ...boot, clock, draws, gate, watch: watchProgram(boot.vmBoot) }),
+        new SimProgram({
+          ...boot,
+          clock,
+          draws,
+          gate,
+          isErratic,
+          reportNotStarted,
+          watch: watchProgram(boot.vmBoot),
+        }),
     });
   }
   invariant(factory !== null, "a guest is a program or has a module");

@@ -95,9 +95,20 @@ export interface WanEffect {
   readonly frame: WanFrame | null;
 }
 
+/** The next blocks of a saved volume. The file exists, and is durable, after the last part. */
+export interface SavedPart {
+  /** Ends the file's name. */
+  readonly name: string;
+  readonly blocks: readonly Block[];
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+}
+
 /** What a host asks of the copy of the volume inside its VM (../copy.ts). */
 export type CopyRequest =
   | { readonly kind: "inspect" }
+  /** Starts the program of an active site. The reply comes once it serves; others overtake it. */
+  | { readonly kind: "start" }
   | { readonly kind: "sums"; readonly first: Lba; readonly count: number }
   | { readonly kind: "read"; readonly lbas: readonly Lba[] }
   /** Puts each block into its journal slot. `commit` then applies the first `count` slots. */
@@ -118,6 +129,8 @@ export interface CopyReply {
   /** The number of the machine's last write after the request. */
   readonly lastWrite: number;
   readonly record: SiteRecord;
+  /** The site is active, but its program waits for the request `start`. */
+  readonly needsStart?: boolean;
   readonly sums?: Sums;
   readonly blocks?: readonly Block[];
 }

@@ -19,6 +19,7 @@ import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";
 import { Announcer } from "./announcer.ts";
 import { withoutRepairable, withSiteMetadata } from "./damaged-boot.ts";
+import { Epochs } from "./epochs.ts";
 import { MachineCalls } from "./machine-calls.ts";
 
 /** Bounds the work of a step on a disk with much damage. */
@@ -43,14 +44,16 @@ class DrHost implements HostCore {
   readonly #dr: DrConfig;
   readonly #emit = (effect: HostEffect): void => void this.#effects.push(effect);
   readonly #wan = new Wan(this.#emit);
+  readonly #epochs = new Epochs();
   #machine: RunningMachine | null = null;
   #effects: HostEffect[] = [];
   #now = 0;
   #verification: { readonly done: () => void; isStarted: boolean } | null = null;
   /** Identifies the latest request to save blocks. It is negative, unlike the core's tokens. */
   #saveToken = 0;
-  #pendingSave: { readonly blocks: number; readonly done: (error: string | null) => void } | null =
+  #pendingSave: { readonly isLast: boolean; readonly done: (error: string | null) => void } | null =
     null;
+  #savedBlocks = 0;
 
   constructor(core: HostCore, config: HostConfig, dr: DrConfig) {
     this.#core = core;
@@ -66,9 +69,13 @@ class DrHost implements HostCore {
     const { now, wallMs, isMoreDue = false } = event;
     this.#effects = [];
     this.#now = now;
+    this.#epochs.observe(event);
     const isIntercepted = this.#intercept(event);
     if (!isIntercepted) this.#stepCore(this.#forCore(event));
     this.#advanceVerification(wallMs);
+    // A replica needs no program, so the program's failures must not keep it from booting.
+    if (this.peek().isBackingOff && this.#epochs.takeLaterPromotion())
+      this.#stepCore({ kind: "forget-failures", now, wallMs });
     this.#advanceSite();
     // The site's requests become machine input. The core may have deferred work until this event,
     // so it steps after an intercepted event even if there is no request.
@@ -102,8 +109,6 @@ class DrHost implements HostCore {
   /** Handles what the event means for the site. Returns true if the core must not see it. */
   #intercept(event: HostEvent): boolean {
     if (event.kind === "machine-result") this.#onResult(event);
-    if (event.kind === "switch-frame" && event.frame.kind === "beat")
-      this.#machine?.site.onSwitchEpoch(event.frame.epoch ?? 0);
     if (event.kind === "wan") {
       this.#onWanEvent(event);
       return true;
@@ -158,6 +163,7 @@ class DrHost implements HostCore {
     // Without its lease this host may have been replaced by its peer.
     const hasLease = coreState.mayAcceptInput(this.#now);
     calls.onDurable(coreState.completed);
+    if (this.#epochs.ofSwitches !== null) site.onSwitchEpoch(this.#epochs.ofSwitches);
     if (hasLease) site.advance();
     // The site may have asked to wait for writes that are durable already.
     calls.onDurable(coreState.completed);
@@ -196,8 +202,9 @@ class DrHost implements HostCore {
 
   #onSaved(event: EventOf<"blocks-saved" | "save-failed">): void {
     if (event.token !== this.#saveToken || this.#pendingSave === null) return;
-    const { blocks, done } = this.#pendingSave;
-    if (event.kind === "blocks-saved")
+    const { isLast, done } = this.#pendingSave;
+    const blocks = this.#savedBlocks;
+    if (event.kind === "blocks-saved" && isLast)
       this.#emit({ kind: "note", note: { what: "dr-saved", file: event.file, blocks } });
     done(event.kind === "blocks-saved" ? null : event.code);
   }
@@ -226,13 +233,11 @@ class DrHost implements HostCore {
       request: (request, done) => calls.request(request, done),
       whenDurable: (done) => calls.whenDurable(done),
       note: (note) => this.#emit({ kind: "note", note }),
-      save: (name, lbas, done) => {
+      save: (part, done) => {
         this.#saveToken -= 1;
-        this.#pendingSave = { blocks: lbas.length, done };
-        // Each run is an address and a length.
-        const blocks = [{ volume: GUEST_VOLUME, runs: lbas.flatMap((lba) => [lba, 1]) }];
-        const { page } = this.peek();
-        this.#emit({ kind: "save-blocks", token: this.#saveToken, page, blocks, name });
+        this.#savedBlocks = (part.isFirst ? 0 : this.#savedBlocks) + part.blocks.length;
+        this.#pendingSave = { isLast: part.isLast, done };
+        this.#emit({ kind: "save-part", token: this.#saveToken, page: this.peek().page, part });
       },
     };
   }

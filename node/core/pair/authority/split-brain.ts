@@ -15,13 +15,14 @@
 
 import type { Lineage } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
+import { invariant } from "../../invariant.ts";
 import { markCoverage } from "../../vm/host.ts";
 import type { BlockRuns, BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, expectRead, persistMetadata } from "../state/commits.ts";
-import { alert, emit, note, noteOperator } from "../state/context.ts";
+import { alert, emit, isDetached, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf, blocksOfRuns } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -173,6 +174,7 @@ export function onMapped(host: HostState, session: OpenSession, body: BodyOf<"ma
     markCoverage(host, "mapped-ignored");
     return;
   }
+  invariant(!isDetached(host), "the copy to discard is on this host's own disk");
   const count = countBlocks(body.blocks);
   const token = expectRead(host, { kind: "save", session: session.id, count });
   emit(host, { kind: "save-blocks", token, page: host.page, blocks: body.blocks });

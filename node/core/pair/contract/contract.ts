@@ -18,6 +18,7 @@ import type {
   DrCommand,
   DrConfig,
   DrNote,
+  SavedPart,
   WanEffect,
   WanEvent,
 } from "../../dr/contract/messages.ts";
@@ -167,7 +168,7 @@ export type HostEvent = {
       readonly token: number;
       readonly blocks: readonly (ReadBlock & { readonly isBad: boolean })[];
     }
-  /** Answer to `save-blocks`: durable outside the disk. */
+  /** Answer to `save-blocks` and `save-part`. A whole file is durable outside the disk. */
   | { readonly kind: "blocks-saved"; readonly token: number; readonly file: string }
   | { readonly kind: "save-failed"; readonly token: number; readonly code: string }
   | DiskUpkeepEvent
@@ -226,11 +227,16 @@ export type HostEffect =
   /** Writes these blocks, their checksums and the page to a new file beside the disk, flushed. */
   | {
       readonly kind: "save-blocks";
-      /** Ends the file's name. Default: the generation. */
-      readonly name?: string;
       readonly token: number;
       readonly page: Page;
       readonly blocks: readonly BlockRuns[];
+    }
+  /** The same for blocks that the machine has read, one part at a time. */
+  | {
+      readonly kind: "save-part";
+      readonly token: number;
+      readonly page: Page;
+      readonly part: SavedPart;
     }
 
   /**
@@ -355,5 +361,5 @@ export type { SwitchId };
 
 export type DiskEffect = Extract<
   HostEffect,
-  { readonly kind: "commit" | `${string}-${"disk" | "blocks" | "volumes" | "range"}` }
+  { readonly kind: "commit" | "save-part" | `${string}-${"disk" | "blocks" | "volumes" | "range"}` }
 >;

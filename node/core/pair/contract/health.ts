@@ -45,5 +45,7 @@ export type DiskUpkeepEffect =
 export type DiskUpkeepEvent =
   /** Asks for one pass of the scrub without its rate limit. */
   | { readonly kind: "disk-verify" }
+  /** The cause of the VM's failures here no longer applies, so their back-off ends. */
+  | { readonly kind: "forget-failures" }
   | { readonly kind: "disk-checked"; readonly result: DiskCheck | { readonly error: string } }
   | { readonly kind: "disk-probed"; readonly error: string | null };

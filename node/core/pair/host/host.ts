@@ -74,9 +74,6 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
     case "tick":
       tick(host);
       return;
-    case "inject":
-      if (host.vm.kind === "running") host.vm.injected.push(...event.payloads);
-      return;
     case "ids":
       host.ids.push(...event.ids);
       return;
@@ -117,6 +114,8 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
     case "operator":
       onCommand(host, event.command);
       return;
+    case "inject":
+    case "forget-failures":
     case "guest-read":
     case "machine-ready":
     case "machine-result":
@@ -130,12 +129,21 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
   }
 }
 
-type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` | "guest-read" }>;
+type MachineEvent = Extract<
+  HostEvent,
+  { readonly kind: `machine-${string}` | "guest-read" | "inject" | "forget-failures" }
+>;
 
 function onMachineEvent(host: HostState, event: MachineEvent): void {
   // The shadow is the standby's running copy of the VM in lockstep.
   const { shadow } = host;
   switch (event.kind) {
+    case "inject":
+      if (host.vm.kind === "running") host.vm.injected.push(...event.payloads);
+      return;
+    case "forget-failures":
+      host.eligibility.forgetFailures();
+      return;
     case "guest-read":
       onGuestRead(host, event);
       return;

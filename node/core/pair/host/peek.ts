@@ -113,6 +113,11 @@ export class Peek {
     return this.hasOwnDisk && this.#host.validation.unverified > 0;
   }
 
+  /** The VM has failed on this host, which does not boot it for now. */
+  get isBackingOff(): boolean {
+    return this.#host.eligibility.isBackingOff;
+  }
+
   get running(): boolean {
     return this.#host.vm.kind === "running";
   }

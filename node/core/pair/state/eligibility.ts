@@ -76,6 +76,10 @@ export class Eligibility {
     return isLeftDown;
   }
 
+  forgetFailures(): void {
+    this.backOff = NO_BACK_OFF;
+  }
+
   bootYielded(): void {
     this.failedBoot = null;
   }

@@ -7,7 +7,7 @@
 import type { Worker } from "node:worker_threads";
 import type { VmBoot } from "../../../core/identity.ts";
 import { invariant, unreachable } from "../../../core/invariant.ts";
-import type { BootBlock } from "../../../core/machine/entry.ts";
+import type { BootBlock, Entry } from "../../../core/machine/entry.ts";
 import { MODULE_TRAITS } from "../../../core/machine/traits.ts";
 import type { MachineCallbacks, MachineClient } from "../../../ports/machine-client.ts";
 import { codeOf, type EndProcess } from "../process/end-process.ts";

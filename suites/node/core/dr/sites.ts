@@ -82,6 +82,7 @@ export class TestSite {
   now = 0;
   readonly #work: (() => void)[] = [];
   #writes = 0;
+  #file = new MemoryDevice();
 
   constructor(site: DrConfig["site"], lineage: string = site) {
     const port: SitePort = {
@@ -94,8 +95,10 @@ export class TestSite {
           done({ ...found, entry: 0, lastWrite: 0, record: readRecord(this.device) });
         }),
       whenDurable: (done) => this.#work.push(done),
-      save: (_name, _lbas, done) => {
-        if (this.saveError === null) this.saved.push(this.device.fingerprint());
+      save: ({ blocks, isFirst, isLast }, done) => {
+        if (isFirst) this.#file = new MemoryDevice();
+        for (const { lba, data } of blocks) this.#file.write(0, lba, data);
+        if (isLast && this.saveError === null) this.saved.push(this.#file.fingerprint());
         done(this.saveError);
       },
       corrupt: () => this.device.damaged.filter(({ isKnown }) => isKnown),

@@ -68,6 +68,7 @@ const SIMULATED = [
   "probe-disk",
   "reload-disk",
   "send-wan",
+  "save-part",
 ] as const;
 
 const isSimulated = (

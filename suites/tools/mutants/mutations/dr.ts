@@ -102,7 +102,7 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     name: "DR: a read for the catch-up misses a newer write",
     rule: "DR9",
     beyondPlans: {
-      why: "The simulator has no native guest there",
+      why: "A write must overtake the read, and be the last to its block",
       suite: "suites/node/native/site-machine.test.ts",
     },
     edits: [
@@ -113,11 +113,59 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     name: "DR: a site is active before its program serves",
     rule: "DR10",
     beyondPlans: {
-      why: "The simulator has no native guest there",
+      why: "The simulated program installs nothing",
       suite: "suites/node/native/site-machine.test.ts",
     },
     edits: [
-      { file: "node/native/site-machine.ts", find: "() => guest.isServing", replace: "() => true" },
+      { file: "node/native/site-machine.ts", find: " && phase.guest.isServing", replace: "" },
+    ],
+  },
+  {
+    name: "DR: a detached source takes the checksums of its own disk",
+    rule: "DR7",
+    only: "swarm/native-dr",
+    edits: [
+      {
+        file: "node/core/pair/host/peek.ts",
+        find: "return detached ?? this",
+        replace: "return this",
+      },
+    ],
+  },
+  {
+    name: "DR: a native site's journal is never flushed",
+    rule: "DR2",
+    beyondPlans: {
+      why: "The power must fail within a batch, just before a forced move",
+      suite: "suites/node/native/site-machine.test.ts",
+    },
+    edits: [{ file: "node/native/site-disk.ts", find: "this.flushes += 1;", replace: "" }],
+  },
+  {
+    name: "DR: a replaced site keeps backing off",
+    rule: "DR14",
+    beyondPlans: {
+      why: "Plans outlast a back-off",
+      suite: "suites/chaos/dr/failing-guest.test.ts",
+    },
+    edits: [
+      {
+        file: "node/core/pair/host/host.ts",
+        find: "host.eligibility.forgetFailures();",
+        replace: "",
+      },
+    ],
+  },
+  {
+    name: "DR: a replaced site waits for its program",
+    rule: "DR14",
+    only: "swarm/native-dr",
+    edits: [
+      {
+        file: "node/core/dr/site.ts",
+        find: "this.#latestPromotion.epoch > start.record.epoch",
+        replace: "false",
+      },
     ],
   },
 ];

@@ -179,4 +179,32 @@ export const GUEST_DISK_MUTATIONS: readonly Mutation[] = [
       { file: "node/native/volume.ts", find: "{ upTo: this.written,", replace: "{ upTo: 0," },
     ],
   },
+  {
+    name: "a program runs while its host may not serve",
+    rule: "P2",
+    only,
+    edits: [
+      { file: "node/native/native-client.ts", find: " && host.mayAcceptInput(now);", replace: ";" },
+    ],
+  },
+  {
+    name: "a detached program's zeros are dropped where its own disk has a hole",
+    rule: "P37",
+    only: "swarm/native-dr",
+    edits: [
+      { file: "node/native/host-volumes.ts", find: "isDetached() || sumsOf", replace: "sumsOf" },
+    ],
+  },
+  {
+    name: "a detached program forgets the checksums of its queued writes",
+    rule: "P38",
+    only,
+    edits: [
+      {
+        file: "node/core/pair/storage/detach.ts",
+        find: "recordSums(vm, writer.notBegun());",
+        replace: "",
+      },
+    ],
+  },
 ];

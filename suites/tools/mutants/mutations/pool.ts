@@ -97,4 +97,10 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
       },
     ],
   },
+  {
+    name: "pool: after a restart, zeros over old data are dropped",
+    rule: "P37",
+    only: "swarm/native",
+    edits: [{ file: "node/native/pool-vm.ts", find: "!this.#wasEmpty || ", replace: "" }],
+  },
 ];

@@ -22,6 +22,7 @@ import type { LeaseGate } from "../../../../../node/route/lease-gate.ts";
 import type { Draws } from "../../../../bed/sim/draws.ts";
 import type { World } from "../../../../bed/sim/world.ts";
 import { createReplyDecoder, type Reply, type ReplyDecoder } from "../../../../workload/resp.ts";
+import { ErraticHabits } from "./erratic.ts";
 import { STORE_BLOCKS, UncachedStore } from "./uncached-store.ts";
 import { type ProgramWatch, watchedDevice } from "./watched-device.ts";
 
@@ -30,6 +31,8 @@ export interface ProgramOptions extends ProgramBoot {
   readonly draws: Draws;
   readonly gate: LeaseGate;
   readonly watch: ProgramWatch;
+  readonly isErratic: boolean;
+  readonly reportNotStarted: (why: string) => void;
 }
 
 interface Client {
@@ -50,6 +53,7 @@ export class SimProgram implements GuestProgram {
   readonly #options: ProgramOptions;
   readonly volume: MirroredVolume;
   readonly #store: UncachedStore;
+  readonly #habits: ErraticHabits | null;
   readonly #gate: LeaseGate;
   readonly #outbox = createOutbox();
   readonly #nic = createNic(this.#outbox, { sessions: [], dropped: [] });
@@ -66,9 +70,9 @@ export class SimProgram implements GuestProgram {
     const later = (act: () => void): void => this.#after(draws.between(1, DEVICE_US), act);
     this.#options = options;
     this.volume = new MirroredVolume(options.shape, options.stored, () => this.wake());
-    this.#store = new UncachedStore(
-      this.#withReadAhead(watchedDevice(this.volume, options.watch, later)),
-    );
+    const device = watchedDevice(this.volume, options.watch, later);
+    this.#store = new UncachedStore(this.#withReadAhead(device));
+    this.#habits = options.isErratic ? new ErraticHabits(device, draws, options.watch) : null;
     this.#gate = options.gate;
   }
 
@@ -78,9 +82,19 @@ export class SimProgram implements GuestProgram {
 
   start(): void {
     this.#after(this.#options.draws.between(START_US.min, START_US.max), () => {
+      if (this.#habits === null) this.#endStart(null);
+      else this.#habits.recover((failure) => this.#endStart(failure));
+    });
+  }
+
+  #endStart(failure: string | null): void {
+    if (failure === null) {
       this.#phase = "serving";
       this.wake();
-    });
+      return;
+    }
+    this.#options.reportNotStarted(failure);
+    this.fail(failure);
   }
 
   run(entries: readonly Entry[]): MachineResult {
@@ -170,6 +184,7 @@ export class SimProgram implements GuestProgram {
     const finish = (text: string): void => {
       reply.text = text;
       this.#sendFinished(session, client);
+      this.#habits?.scratchSometimes();
     };
     const isSlow =
       words[0] === "GET" && client.replies.length === 1 && draws.chance(SLOW_READ.perMille);

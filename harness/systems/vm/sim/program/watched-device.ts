@@ -14,6 +14,12 @@ export interface ProgramWatch {
   replied(): void;
   /** Its host leaves it unfrozen after a step. */
   allowedToRun(): void;
+  /** Returns the function to call once the flush is done. */
+  flushing?(): () => void;
+  /** It has read this from its volume at its start, and has written nothing yet. */
+  recovered?(image: Uint8Array): void;
+  /** Whether the run makes it refuse the data of its site. */
+  isDataRefused?(): boolean;
 }
 
 const ignore = (): void => undefined;
@@ -50,7 +56,9 @@ export function watchedDevice(
     },
     flush(done) {
       const epoch = volume.flushes + 1;
+      const acknowledge = watch.flushing?.();
       volume.flush(() => {
+        acknowledge?.();
         watch.flushed(epoch);
         later(done);
       });

@@ -7,8 +7,8 @@
  * acknowledged version is checked at the boot (no-lost-ack), and by the clients' history.
  */
 import { crc32 } from "node:zlib";
-import { SECTOR_SIZE } from "../../../../node/core/units.ts";
-import type { Finding } from "./view.ts";
+import { SECTOR_SIZE } from "../../../../../node/core/units.ts";
+import { type ProgramWatch, UNWATCHED_PROGRAM } from "./watched-device.ts";
 
 interface SectorHistory {
   /** The checksum of each version. The first is null until it has been read. */
@@ -38,7 +38,7 @@ export class ReadWatch {
   }
 
   /** Returns the function that checks the read's result. */
-  reading(offset: number, length: number): (bytes: Uint8Array) => Finding {
+  reading(offset: number, length: number): (bytes: Uint8Array) => string | null {
     const atStart = this.#historiesOf(offset, length).map((history) => ({ ...history }));
     return (bytes) => {
       for (const [index, { versions, done }] of atStart.entries()) {
@@ -63,6 +63,22 @@ export class ReadWatch {
   }
 }
 
-function sumOfSector(bytes: Uint8Array, index: number): number {
+/** Checks the reads of one boot, and nothing else. */
+export function watchReads(host: string, violated: (detail: string) => void): ProgramWatch {
+  const reads = new ReadWatch(host);
+  return {
+    ...UNWATCHED_PROGRAM,
+    writing: (offset, bytes) => reads.writing(offset, bytes),
+    reading(offset, length) {
+      const findingOf = reads.reading(offset, length);
+      return (bytes) => {
+        const finding = findingOf(bytes);
+        if (finding !== null) violated(finding);
+      };
+    },
+  };
+}
+
+export function sumOfSector(bytes: Uint8Array, index: number): number {
   return crc32(bytes.subarray(index * SECTOR_SIZE, (index + 1) * SECTOR_SIZE));
 }
