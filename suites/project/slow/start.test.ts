@@ -31,7 +31,7 @@ function checkout(t: Test, build: string): string {
 
 await t.test("Toxiproxy is installed beside the build, and tried only once", async (t) => {
   const ended = await runIn(checkout(t, meeting("building", "installing")), [".config/start.mjs"]);
-  t.match(ended, { status: 0, output: /^run level2\/hang-active --reporter \S+ via embedded\n$/ });
+  t.match(ended, { status: 0, output: /^run smoke --reporter \S+ via embedded\n$/ });
 });
 
 await t.test("a failed build runs nothing", async (t) => {
@@ -45,4 +45,18 @@ await t.test("Windows gets the simulator, and is told where the tests run", asyn
   t.match(ended, { status: 0, output: /--bed sim via .*\nOn Windows this runs in the simulator/ });
   for (const script of [".config/test.mjs", ".config/check.mjs"])
     t.match(await runIn(root, [...AS_WINDOWS, script]), { status: 1, output: /use WSL 2/ });
+});
+
+await t.test("flags of a single run still work, and --json keeps a verdict's fields", async (t) => {
+  const root = checkout(t, "");
+  const start = (flag: string) => runIn(root, [".config/start.mjs", "--bed=sim", flag]);
+  t.match((await start("--time-limit=1m")).output, /^run level2\/hang-active /);
+  const runs = ["pass", "fail"].map((verdict, seed) => ({ verdict: { verdict, seed } }));
+  const summary = JSON.stringify({ verdict: "fail", runs, checksum: "0" });
+  writeFileSync(
+    join(root, "harness/cli/bin.js"),
+    `console.log('${summary}'); process.exitCode = 1;`,
+  );
+  const { status, output } = await start("--json");
+  t.same([status, JSON.parse(output)], [1, { verdict: "fail", seed: 1, runs }]);
 });
