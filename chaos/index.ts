@@ -115,6 +115,7 @@ export type {
   FaultStep,
   Host,
   Injected,
+  MeasureOptions,
   PairCluster,
   Verdict,
 } from "./run/suite/contract.ts";
@@ -152,7 +153,8 @@ export async function startCluster(given: ClusterOptions = {}): Promise<Cluster>
       : {}),
   };
   const isRemote = usesContainers(options.bed) && usesContainers(bedFor(options, "compose"));
-  if (!isRemote) return userCluster(options.bed, () => openCluster(options, process.env));
+  if (!isRemote)
+    return userCluster(options.bed, () => openCluster(options, process.env), process.env);
   const { openRemoteCluster } = await import("./run/compose/remote-cluster.ts");
-  return userCluster(options.bed, () => openRemoteCluster(options, process.env));
+  return userCluster(options.bed, () => openRemoteCluster(options, process.env), process.env);
 }

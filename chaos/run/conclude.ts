@@ -5,7 +5,7 @@
  */
 
 import { existsSync, statfsSync } from "node:fs";
-import { isSimulated } from "../../harness/record/beds.ts";
+import { isSimulated, usesServices } from "../../harness/record/beds.ts";
 import { readHistory } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
@@ -46,7 +46,7 @@ export function conclude(run: EndedRun): VerdictDocument {
   const failure = run.failure ?? history.failure;
   const { bed } = plan;
   const head = {
-    ...identityOf(plan),
+    ...identityOf(plan, record.events()),
     proxy: rig?.proxy ?? "none (not started)",
     commit,
     replay,
@@ -85,7 +85,8 @@ export function conclude(run: EndedRun): VerdictDocument {
 
 /**
  * Re-evaluates a complete run that failed, if the test machine was starved during its faults.
- * Missed time limits then count as `unknown`.
+ * Missed time limits then count as `unknown`. An overloaded run that passed also records this, since
+ * a baseline or `assertGates` can set its limits later.
  * @param removeSystem stops the system's remaining processes, so that they are not measured as
  * competing load
  */
@@ -95,10 +96,14 @@ export async function allowForStarvation(
   machine: MachineWatch | null,
   removeSystem?: () => Promise<unknown> | undefined,
 ): Promise<VerdictDocument> {
-  if (verdict.verdict !== "fail" || failure !== null || machine === null) return verdict;
+  const hasFailed = verdict.verdict === "fail";
+  // A stack that passed serves the next run, so the machine cannot be measured without it.
+  const mayFailLater =
+    verdict.verdict === "pass" && verdict.overload !== undefined && !usesServices(plan.bed);
+  if (!(hasFailed || mayFailLater) || failure !== null || machine === null) return verdict;
   const history = historyOf(rig, record);
   if (history.failure !== null) return verdict;
-  const hasFallenBehind = fellBehind(evidenceOf(plan, history.lines, record.events()));
+  const hasFallenBehind = hasFailed && fellBehind(evidenceOf(plan, history.lines, record.events()));
   const reading = machine.stop();
   const why = await wasStarved(reading, { hasFallenBehind, removeSystem });
   if (why === null) return verdict;

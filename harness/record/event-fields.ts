@@ -9,7 +9,7 @@
  * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
 import type { DivergenceSample } from "./divergence.ts";
-import type { OwnCalls } from "./own-calls.ts";
+import type { CallPeriod, OwnCalls } from "./own-calls.ts";
 
 export interface EventFields
   extends HarnessEvents,
@@ -75,7 +75,7 @@ interface HarnessEvents {
   /** A host got a snapshot of its disk from that time, or with 0 a blank disk. */
   "disk-replaced": { host: string; savedAtUs: number };
   /** What a suite's `measure()` recorded. */
-  "own-calls": { figures: OwnCalls };
+  "own-calls": { figures: OwnCalls; periods?: readonly CallPeriod[] };
   /** What a suite's `audit()` found. */
   "interim-audit": AuditFields;
   /** For that audit, the harness held the clients' input from then until this event. */

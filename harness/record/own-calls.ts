@@ -2,9 +2,9 @@
 
 /** What the calls in `Cluster.measure` saw. Times are in milliseconds. */
 export interface OwnCalls {
-  /** Calls that returned. */
+  /** Calls that succeeded. */
   readonly ok: number;
-  /** Calls that threw. */
+  /** Calls that threw, or whose result was no success. */
   readonly failed: number;
   /** Calls that had not ended when the measurement did. */
   readonly unanswered: number;
@@ -27,4 +27,14 @@ export interface OwnCalls {
   readonly faultP99Ms: number | null;
   /** The share of calls that succeeded within 2 s, from the first fault on. */
   readonly availability: number | null;
+}
+
+export const CALL_STATES = ["ok", "failed", "waiting"] as const;
+
+/** A period in which the calls fared alike, in microseconds on the run clock. */
+export interface CallPeriod {
+  readonly from: number;
+  readonly to: number;
+  /** `failed` if any call failed. `waiting` if calls were in flight and none ended. */
+  readonly state: (typeof CALL_STATES)[number];
 }

@@ -61,6 +61,23 @@ export function batchCases({ baseline, problems, shard }: Results): readonly Tes
   ];
 }
 
+/** Whether a suite's case is part of the test that started this run. */
+export function isAssertionOf(
+  { group, name }: TestCase,
+  { test }: Pick<RunEntry, "test">,
+): boolean {
+  if (test?.file !== group) return false;
+  // tap trims the names of subtests in its output, and escapes `#` in them.
+  const pathOf = (text: string): string =>
+    `${text.replaceAll("\\", "")} > `.replaceAll(/\s+/g, " ").trimStart();
+  return test.name === "" || pathOf(name).startsWith(pathOf(test.name));
+}
+
+/** The failed tests that no run's verdict shows, such as a file that throws at import. */
+export function failuresWithoutRun({ tests, runs }: Results): readonly TestCase[] {
+  return tests.filter((test) => isTrouble(test) && !runs.some((run) => isAssertionOf(test, run)));
+}
+
 export function isTrouble({ status }: TestCase): boolean {
   return status !== "pass" && status !== "skipped";
 }

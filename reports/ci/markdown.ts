@@ -4,7 +4,14 @@ import { quoteTexts } from "../model/quotes.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
 import { baselineNotes, comparisonTable } from "./comparison.ts";
-import { headline, overviewNotes, overviewTables, servicesIn, TEXT_COLUMNS } from "./overview.ts";
+import {
+  exercisedNotes,
+  headline,
+  overviewNotes,
+  overviewTables,
+  servicesIn,
+  TEXT_COLUMNS,
+} from "./overview.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 /** GitHub drops a step summary that is larger than 1 MiB. */
@@ -31,6 +38,10 @@ export function renderMarkdown(summary: RunSummary): string {
     ...baselineNotes(summary).map(markdownText),
     ...overviewTables(summary).map(tableBlock),
     ...overviewNotes(summary).map(markdownText),
+    ...exercisedNotes(summary).map(
+      (note) =>
+        `<details><summary>What was tested</summary>\n\n${markdownText(note)}\n\n</details>`,
+    ),
   ];
   return `${blocks.join("\n\n")}\n\n`;
 }

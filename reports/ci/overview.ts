@@ -8,12 +8,14 @@
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
-import { formatMs, whole } from "../model/format.ts";
+import { formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
+import { labelOf } from "../model/series.ts";
 import { linesOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
 import { testedByAll } from "../model/tested.ts";
 import { casesOf } from "./cases.ts";
-import type { RunSummary, TestCase } from "./summary.ts";
+import { comparisonTable } from "./comparison.ts";
+import type { RunEntry, RunSummary, TestCase } from "./summary.ts";
 
 const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost", "diverged"];
 /** The leading columns hold text; the rest are figures, aligned right. */
@@ -41,9 +43,13 @@ export function servicesIn(summary: RunSummary): ServiceTable | null {
   );
 }
 
-/** The grids of a compose file's services against faults, or else the one `overviewTable`. */
+/**
+ * The grids of a compose file's services against faults, or else the one `overviewTable`. A
+ * comparison with a baseline replaces that table, whose figures it repeats.
+ */
 export function overviewTables(summary: RunSummary): readonly (readonly (readonly string[])[])[] {
-  return servicesIn(summary)?.grids.map(linesOf) ?? [overviewTable(summary)];
+  const grids = servicesIn(summary)?.grids.map(linesOf);
+  return grids ?? (comparisonTable(summary).length > 0 ? [] : [overviewTable(summary)]);
 }
 
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
@@ -56,12 +62,26 @@ export function overviewTable(summary: RunSummary): readonly (readonly string[])
     overviewRow(name, group, slower.get(name)),
   );
   if (summary.command === "run") return [HEADER, ...rows];
+  if (summary.command === "suite" && summary.runs.length > 0) {
+    const files = rows.map((row) => row.fill("", TEXT_COLUMNS + 1));
+    return [HEADER, ...files, ...summary.runs.flatMap(suiteRows)];
+  }
   return [["result", "name", "passed"], ...rows.map((row) => row.slice(0, TEXT_COLUMNS + 1))];
+}
+
+function suiteRows(run: RunEntry): readonly (readonly string[])[] {
+  const { verdict: status, ownCalls } = run.verdict;
+  const name = labelOf(run);
+  const row = overviewRow(name, [{ status, run }]);
+  if (ownCalls === undefined) return [row];
+  const { ok, failed, unanswered } = ownCalls;
+  const gap = formatMs(figuresOf(run.verdict).ownGapMs);
+  return [row, ["", "  your calls", `${ok}/${ok + failed + unanswered}`, gap, "", "", ""]];
 }
 
 function overviewRow(
   name: string,
-  cases: readonly TestCase[],
+  cases: readonly Pick<TestCase, "status" | "run">[],
   againstBaseline: Verdict = "pass",
 ): string[] {
   const statuses = cases.map(({ status }) => status).filter((status) => status !== "skipped");
@@ -76,7 +96,7 @@ function overviewRow(
     `${statuses.filter((status) => status === "pass").length}/${statuses.length}`,
     formatMs(largest(runs.map(({ downtimeMs }) => downtimeMs))) +
       (has("overloaded machine") ? "!" : ""),
-    formatMs(largest(runs.map(({ redundancyMs }) => redundancyMs))),
+    formatRedundancy(largest(runs.map(({ redundancyMs }) => redundancyMs))),
     lost.length === 0 ? "-" : String(sum(lost)),
     peak === null ? "-" : whole(peak),
   ];
@@ -85,34 +105,42 @@ function overviewRow(
 /** What a reader needs to know to interpret the table. */
 export function overviewNotes(summary: RunSummary): readonly string[] {
   const { runs, skipped } = summary;
-  const beds = [...new Set(runs.map(({ verdict }) => verdict.bed))].join(" and ");
-  const shown = summary.command === "run" ? runs.map(({ verdict }) => verdict) : [];
+  const shown = summary.command === "sim" ? [] : runs.map(({ verdict }) => verdict);
+  const isCompared = comparisonTable(summary).length > 0;
   const runsWith = (kind: Caveat["kind"]): readonly VerdictDocument[] =>
     shown.filter((run) => hasCaveat(figuresOf(run), kind));
   const names = (kind: Caveat["kind"]): readonly string[] =>
     runsWith(kind).map((verdict) => verdict.scenario);
-  const tested =
-    summary.verdict === "pass" ? testedByAll(runs.map(({ verdict }) => verdict)) : null;
-  const last = tested === null ? [] : [`Exercised ${tested}.`];
   const services = servicesIn(summary);
-  if (services !== null) return [...services.notes, ...last];
+  if (services !== null) return services.notes;
   return [
-    ...(shown.length > 0
-      ? [
-          `Bed ${beds}. Times are each scenario's worst; "-" is not measured.`,
-          "Diverged is the most blocks in which the copies differed.",
-        ]
-      : []),
+    ...legendOf(shown, isCompared),
     ...exemptionNotes(runsWith("exempt from a gate")),
     ...(names("overloaded machine").length > 0
-      ? ["! The machine was overloaded; times may be too high."]
+      ? [`${isCompared ? "" : "! "}The machine was overloaded; times may be too high.`]
       : []),
     ...listNote("Violated as expected", names("violated as expected")),
     ...listNote("Lost writes were given up by a resolution or promotion", names("writes given up")),
     ...listNote("Unavailable by design", names("unavailable by design")),
     ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
-    ...last,
   ];
+}
+
+function legendOf(runs: readonly VerdictDocument[], isCompared: boolean): readonly string[] {
+  if (runs.length === 0) return [];
+  const beds = [...new Set(runs.map(({ bed }) => bed))].join(" and ");
+  if (isCompared) return [`Bed ${beds}.`];
+  const isEqual = runs.every(({ divergence }) => divergence.endBlocks === 0);
+  return [
+    `Bed ${beds}. Times are each scenario's worst; "-" is not measured.`,
+    `Diverged is the most blocks in which the copies differed.${isEqual ? " All ended at 0." : ""}`,
+  ];
+}
+
+/** The scope of a pass: the faults that took effect, and the checks. Empty for any other result. */
+export function exercisedNotes({ verdict, runs }: RunSummary): readonly string[] {
+  const tested = verdict === "pass" ? testedByAll(runs.map((run) => run.verdict)) : null;
+  return tested === null ? [] : [`Exercised ${tested}.`];
 }
 
 function listNote(label: string, names: readonly string[]): readonly string[] {

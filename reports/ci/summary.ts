@@ -7,10 +7,12 @@
 
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import type { Revision } from "../../harness/record/project.ts";
-import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
+import type { Verdict } from "../../harness/record/types.ts";
 import type { Regression } from "../model/regression.ts";
+import type { NamedRun } from "../model/series.ts";
+import type { TrackedFigures } from "../model/tracked.ts";
 
-export interface RunEntry {
+export interface RunEntry extends NamedRun {
   readonly title: string;
   /** The run folder. It may not exist on the machine that reads the summary. */
   readonly record: string;
@@ -19,7 +21,8 @@ export interface RunEntry {
   readonly tookMs: number;
   /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
   readonly activeSite?: string;
-  readonly verdict: VerdictDocument;
+  /** The tap test that started the cluster, and which of that test's clusters it is, from 1. */
+  readonly test?: { readonly file: string; readonly name: string; readonly nth: number };
 }
 
 export interface ScenarioNote {
@@ -44,16 +47,13 @@ export interface TestCase {
 
 export type { Regression };
 
-/** Null: not measured, or without an end. */
-type ComparedFigures = Readonly<
-  Record<"downtimeMs" | "redundancyMs" | "peakBlocks", number | null>
->;
-
 /** The figures of a scenario's runs, in the baseline and now. */
 export interface Change {
   readonly scenario: string;
-  readonly before: readonly ComparedFigures[];
-  readonly after: readonly ComparedFigures[];
+  readonly before: readonly TrackedFigures[];
+  readonly after: readonly TrackedFigures[];
+  /** Each further round of runs, made to confirm an increase. */
+  readonly repeats?: readonly (readonly TrackedFigures[])[];
   /** Why the two say nothing about a regression. */
   readonly notCompared?: string;
 }

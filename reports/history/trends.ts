@@ -3,16 +3,18 @@
  * line continues from the trunk's earlier builds, or a branch that is slow from its first build
  * would show no step.
  */
+
 import { median } from "../../harness/check/stats.ts";
 import { counted, formatMs } from "../model/format.ts";
 import { groupBy, known } from "../model/lists.ts";
 import { allowedRise, METRICS } from "../model/regression.ts";
 import { type SeriesId, seriesKey, withStepsOf } from "../model/series.ts";
+import { medianOf, type TrackedName } from "../model/tracked.ts";
 import type { Build, RunPoint } from "./builds.ts";
 import { BUILDS, type Step, stepsIn } from "./steps.ts";
 
 export interface Figure {
-  readonly key: "downtimeMs" | "redundancyMs" | "peakBlocks";
+  readonly key: TrackedName;
   readonly label: string;
   readonly unit: "ms" | "blocks";
 }
@@ -22,6 +24,8 @@ const FIGURES: readonly Figure[] = [
   { key: "redundancyMs", label: "Time to redundancy", unit: "ms" },
   { key: "peakBlocks", label: "Peak divergence", unit: "blocks" },
 ];
+
+const OWN_GAP: Figure = { key: "ownGapMs", label: "Longest gap of your calls", unit: "ms" };
 
 export interface Point {
   readonly build: Build;
@@ -103,6 +107,7 @@ function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
   const hasTrouble = ({ runs }: Share): boolean => runs.some(({ verdict }) => verdict !== "pass");
   const resolutions = shares.flatMap(({ runs }) => runs.map(({ resolutionMs }) => resolutionMs));
   const resolutionMs = median(known(resolutions)) ?? 0;
+  const hasOwnCalls = shares.some(({ runs }) => runs.some((run) => "ownGapMs" in run));
   return {
     scenario,
     setting,
@@ -113,7 +118,7 @@ function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
     ),
     builds: shares.map(({ build }) => build),
     troubled: shares.filter(hasTrouble).map(({ build }) => build),
-    series: FIGURES.map((figure) =>
+    series: [...FIGURES, ...(hasOwnCalls ? [OWN_GAP] : [])].map((figure) =>
       lineOf(figure, pointsOf(figure, shares), pointsOf(figure, lead), resolutionMs),
     ),
   };
@@ -121,8 +126,8 @@ function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
 
 function pointsOf(figure: Figure, shares: readonly Share[]): readonly Point[] {
   return shares.flatMap(({ build, runs }) => {
-    const value = median(known(runs.map((run) => run[figure.key])));
-    return value === null ? [] : { build, value };
+    const value = medianOf(runs, figure.key);
+    return value === null || value === Infinity ? [] : { build, value };
   });
 }
 

@@ -7,6 +7,8 @@ import { Html, html } from "./template.ts";
 /** Scaling one drawing to every screen would make its text unreadable. Unit: CSS pixels. */
 const WIDTHS = { wide: 1_120, narrow: 340 } as const;
 
+const GEOMETRY = / (?:d|transform|c[xy]|[xy][12]?)="[^"<>]*"(?=[^<>]*>)/g;
+
 /**
  * Draws a chart once for each screen width; the stylesheet shows the one that fits.
  *
@@ -24,7 +26,12 @@ export function svg(options: PlotOptions): Html {
   // The project compiles without DOM types, so the two values that cross into the DOM are cast.
   const { document } = parseHTML("<html></html>") as { document: unknown };
   const drawing = plot({ className: "plot", document, ...options }) as { outerHTML: string };
-  return new Html(plainLines(drawing.outerHTML));
+  return new Html(plainLines(drawing.outerHTML).replaceAll(GEOMETRY, toTenths));
+}
+
+/** Coordinates make up much of a page, and no screen shows a hundredth of a pixel. */
+function toTenths(attribute: string): string {
+  return attribute.replaceAll(/(?<=\.\d)\d+/g, "");
 }
 
 /** The powers of ten that enclose a positive range: the ticks of a log scale. */

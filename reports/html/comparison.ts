@@ -5,7 +5,7 @@ import type { RunSummary } from "../ci/summary.ts";
 import { badge, note, section, table } from "./parts.ts";
 import { type Content, html } from "./template.ts";
 
-const HEAD = ["Result", "Scenario", "Downtime", "Time to redundancy", "Diverged"];
+const HEAD = ["Result", "Scenario", "Downtime", "Time to redundancy", "Lost writes", "Diverged"];
 
 export function comparisonSection(summary: RunSummary | undefined): Content {
   if (!summary?.baseline) return false;
@@ -15,7 +15,7 @@ export function comparisonSection(summary: RunSummary | undefined): Content {
       const verdict = WORST_FIRST.find((word) => word === result);
       return [
         verdict === undefined
-          ? html`<span class="badge muted">NOT COMPARED</span>`
+          ? result !== "" && html`<span class="badge muted">NOT COMPARED</span>`
           : badge(verdict),
         scenario,
         ...figures.map((text) => html`<span class="nowrap">${text}</span>`),

@@ -1,4 +1,4 @@
-/** The history of many builds: a table of the changes, and three charts for each scenario. */
+/** The history of many builds: a table of the changes, and a chart of each figure and scenario. */
 import * as Plot from "@observablehq/plot";
 import type { Build } from "../history/builds.ts";
 import { changesIn, nameOfBuild } from "../history/changes.ts";

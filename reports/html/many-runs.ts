@@ -4,32 +4,44 @@
  */
 
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import type { RunSummary, SkippedScenario } from "../ci/summary.ts";
+import type { RunSummary, SkippedScenario, TestCase } from "../ci/summary.ts";
 import type { Trend } from "../history/trends.ts";
+import { conclusionOf, originOf, scopeNotes } from "../model/conclusion.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
-import { clipped, counted, formatBlocks, formatMs, revisionText, whole } from "../model/format.ts";
+import { clipped, counted, formatBlocks, revisionText, whole } from "../model/format.ts";
 import { gatesOverRuns } from "../model/gates.ts";
-import { matrixOf } from "../model/matrix.ts";
+import { type Matrix, matrixOf } from "../model/matrix.ts";
 import type { Regression } from "../model/regression.ts";
 import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
-import { totalsOf, worstFirst } from "../model/totals.ts";
+import { longestDowntime, worstFirst } from "../model/totals.ts";
 import { comparisonSection } from "./comparison.ts";
+import { chartedRows, downtimeBars } from "./downtime-bars.ts";
 import { buildsIn, changesSection, historySection } from "./history.ts";
 import { matrixSection } from "./matrix.ts";
-import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
+import {
+  badge,
+  callout,
+  folded,
+  header,
+  note,
+  searchable,
+  section,
+  table,
+  withLines,
+} from "./parts.ts";
 import { runPage } from "./run.ts";
 import { callMap, findingsOf, type LinkToRun, tableSection } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 export const EVENTS_MAX = 2_000;
 
-/** How many runs, worst first, get each level of detail. These bound the size of the file. */
+/** How many runs get each level of detail. These bound the size of the file. */
 const SHOWN = { callouts: 3, charts: 20, pages: 200, rows: 2_000 } as const;
 const LINKED_EVENTS_MAX = 300;
-const REASON_LENGTH_MAX = 300;
+const REASON_LENGTH_MAX = 600;
 
 export interface Batch {
   /** May be worse than every run's, for example after a regression or with a missing shard. */
@@ -38,7 +50,8 @@ export interface Batch {
   readonly notes: readonly string[];
   /** Of the command that made the runs, if one did. It has their commit and their baseline. */
   readonly summary?: RunSummary | undefined;
-  /** Each gets one row, beside those of its scenario's runs. */
+  /** The failed tests of a suite that belong to no run. */
+  readonly failedTests: readonly TestCase[];
   readonly regressions: readonly Regression[];
   /** Empty unless the runs are of several builds. */
   readonly trends: readonly Trend[];
@@ -46,103 +59,127 @@ export interface Batch {
 
 export function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
   const runs = worstFirst(unordered);
-  const pages = runs.slice(0, SHOWN.pages);
+  const matrix = matrixOf(runs);
+  const pages = byInterest(runs, matrix).slice(0, SHOWN.pages);
   const link: LinkToRun = (run, content) => {
     const index = pages.findIndex(({ verdict }) => verdict === run);
     return index < 0 ? content : html`<a href="#run-${index + 1}">${content}</a>`;
   };
-  const verdicts = runs.map(({ verdict }) => verdict);
-  return html`<div class="overview">${overview(verdicts, batch, link)}</div>${pages.map(linkedPage)}`;
+  return html`<div class="overview">${overview(runs, matrix, batch, link)}</div>${pages.map(linkedPage)}`;
 }
 
-function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRun): Content {
-  const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
-  const project = batch.summary?.project;
-  const origin = project?.commit ? ` · ${revisionText(project)}` : "";
-  const builds = buildsIn(batch.trends).size;
-  const { regressions } = batch;
+/** The runs that did not pass, then the worst run behind each bar of the chart and each other row. */
+function byInterest(runs: readonly ReportedRun[], matrix: Matrix): readonly ReportedRun[] {
+  const byVerdict = new Map(runs.map((run) => [run.verdict, run]));
+  const leading = [...chartedRows(matrix), ...matrix.rows]
+    .flatMap(({ cells }) => cells.flatMap((cell) => cell.runs.slice(0, 1)))
+    .flatMap((verdict) => byVerdict.get(verdict) ?? []);
+  const troubled = runs.filter(({ verdict }) => verdict.verdict !== "pass");
+  return [...new Set([...troubled, ...leading, ...runs])];
+}
+
+function overview(
+  reported: readonly ReportedRun[],
+  matrix: Matrix,
+  batch: Batch,
+  link: LinkToRun,
+): Content {
+  const { verdict, regressions, failedTests } = batch;
+  const runs = reported.map((run) => run.verdict);
   const slower = regressions.map(({ scenario }) => scenario);
   const services = serviceTableOf(runs, slower, batch.skipped);
-  const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
-  const failed = runs
-    .filter(({ verdict }) => verdict !== "pass" && services === null)
-    .slice(0, SHOWN.callouts);
-  const skipped = batch.skipped.map(({ scenario, why }) => [scenario, why]);
+  const tested = verdict === "pass" ? testedByAll(runs) : null;
+  const findings = { verdict, slower: slower.length, failedTests: failedTests.length };
+  // A campaign records only the seeds that did not pass.
+  const isConcluded = runs.length > 0 && services === null && !batch.summary?.campaign;
   return [
-    header(
-      [
-        badge(batch.verdict),
-        " ",
-        runs.length === 0 ? "No run records" : counted(runs.length, "run"),
-      ],
-      runs.length > 0 && `${scenarios}${builds > 0 ? ` · ${counted(builds, "build")}` : origin}`,
+    headerOf(reported, batch),
+    isConcluded && html`<p class="conclusion">${conclusionOf(matrix, findings)}</p>`,
+    scopeNotes(runs).map(note),
+    failedTests
+      .slice(0, SHOWN.pages)
+      .map(({ group, name, why }) =>
+        callout("fail", "Failed test", withLines([`${group}, ${name}`, ...why].join("\n"))),
+      ),
+    batch.notes.map((text) => (verdict === "pass" ? note(text) : callout("unknown", "Note", text))),
+    regressions.map((found) =>
+      callout(found.verdict, "Regression", `${found.scenario}: ${found.why}`),
     ),
-    batch.notes.map((text) =>
-      batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
-    ),
-    tested !== null && callout("pass", "Exercised", tested),
-    regressions.map(({ scenario, verdict, why }) =>
-      callout(verdict, "Regression", `${scenario}: ${why}`),
-    ),
-    comparisonSection(batch.summary),
     changesSection(batch.trends),
-    services !== null && [
-      tableSection(services, link),
-      findingsOf(services, link),
-      gateSection(runs, link),
-      callMap(services.calls),
-      historySection(batch.trends),
-    ],
-    failed.map((run) =>
-      callout(run.verdict, run.verdict, [
-        link(run, `${run.scenario}, seed ${run.seed}`),
-        `: ${reason(run)}`,
-      ]),
-    ),
-    runs.length > 0 &&
-      services === null && [
-        cards(totalsOf(runs, regressions.length)),
-        gateSection(runs, link),
-        matrixSection(matrixOf(runs), link),
-        historySection(batch.trends),
-        runList(runs, regressions, link),
-      ],
-    services === null &&
-      skipped.length > 0 &&
-      section("Skipped", table(["Scenario", "Reason"], skipped)),
+    services === null
+      ? scenarioSections(runs, matrix, batch, link)
+      : [
+          comparisonSection(batch.summary),
+          tableSection(services, link),
+          findingsOf(services, link),
+          gateSection(runs, link),
+          callMap(services.calls),
+        ],
+    historySection(batch.trends),
+    tested !== null && folded("Exercised", note(tested)),
+  ];
+}
+
+function headerOf(runs: readonly ReportedRun[], { verdict, summary, trends }: Batch): Html {
+  if (runs.length === 0) return header([badge(verdict), " No run records"], null);
+  const builds = buildsIn(trends).size;
+  const revision = summary?.project?.commit ? [revisionText(summary.project)] : [];
+  const facts = [
+    originOf(runs, summary?.date),
+    counted(new Set(runs.map((run) => run.verdict.scenario)).size, "scenario"),
+    ...(builds > 0 ? [counted(builds, "build")] : revision),
+  ];
+  return header([badge(verdict), " ", counted(runs.length, "run")], facts.join(" · "));
+}
+
+function scenarioSections(
+  runs: readonly VerdictDocument[],
+  matrix: Matrix,
+  batch: Batch,
+  link: LinkToRun,
+): Content {
+  const failed = runs.filter(({ verdict }) => verdict !== "pass");
+  const skipped = batch.skipped.map(({ scenario, why }) => [scenario, why]);
+  const hasSharedRows = matrix.rows.some(({ cells }) => cells.some((cell) => cell.runs.length > 1));
+  return [
+    failed
+      .slice(0, SHOWN.callouts)
+      .map((run) =>
+        callout(run.verdict, run.verdict, [
+          link(run, `${run.scenario}, seed ${run.seed}`),
+          ": ",
+          reason(run),
+        ]),
+      ),
+    downtimeBars(matrix),
+    runs.length > 0 && matrixSection(matrix, batch, link),
+    gateSection(runs, link),
+    hasSharedRows && runList(runs, link),
+    skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
   ];
 }
 
 /** How often each gate (a limit on a figure, such as downtime) held. Nothing without gates. */
 function gateSection(runs: readonly VerdictDocument[], link: LinkToRun): Content {
-  const rows = gatesOverRuns(runs).map(({ verdict, held, judged, worst }) => [
+  const rows = gatesOverRuns(runs).map(({ verdict, name, held, judged, worst }) => [
     verdict === "exempt" ? html`<span class="badge muted">EXEMPT</span>` : badge(verdict),
+    name,
     html`<span class="nowrap">${whole(held)} of ${counted(judged, "run")}</span>`,
     html`<div class="prose">${link(worst.run, worst.run.scenario)}: ${worst.why}</div>`,
   ]);
-  return rows.length > 0 && section("Gates", table(["Result", "Held in", "Worst run"], rows));
+  return (
+    rows.length > 0 && section("Gates", table(["Result", "Gate", "Held in", "Worst run"], rows))
+  );
 }
 
-function runList(
-  runs: readonly VerdictDocument[],
-  regressions: readonly Regression[],
-  link: LinkToRun,
-): Html {
-  const slower = regressions.map(({ scenario, verdict, why }): readonly Content[] => [
-    badge(verdict),
-    html`<span class="nowrap">${scenario}</span>`,
-    false,
-    false,
-    false,
-    html`<div class="prose">regression: ${why}</div>`,
-  ]);
+function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
   const rows = runs
     .slice(0, SHOWN.rows)
     .map((run) => [
       badge(run.verdict),
       link(run, html`<span class="nowrap">${run.scenario}</span>`),
       run.seed,
-      html`<span class="nowrap">${formatMs(figuresOf(run).downtimeMs)}</span>`,
+      html`<span class="nowrap">${longestDowntime([run])}</span>`,
       html`<span class="nowrap">${formatBlocks(figuresOf(run).peakBlocks)}</span>`,
       run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
     ]);
@@ -150,19 +187,16 @@ function runList(
     "Runs",
     searchable(
       "Search runs",
-      table(
-        ["Result", "Scenario", "Seed", "Downtime", "Peak divergence", "Problem"],
-        [...slower, ...rows],
-      ),
+      table(["Result", "Scenario", "Seed", "Downtime", "Peak divergence", "Problem"], rows),
     ),
     runs.length > rows.length && note(`Showing the worst ${whole(rows.length)} runs.`),
   );
 }
 
-function reason(run: VerdictDocument): string {
+function reason(run: VerdictDocument): Content {
   const [first, ...others] = summaryView(run).problems.filter(({ tone }) => tone !== undefined);
   const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
-  return clipped(first?.value ?? "", REASON_LENGTH_MAX) + more;
+  return withLines(clipped(first?.value ?? "", REASON_LENGTH_MAX) + more);
 }
 
 function linkedPage(run: ReportedRun, index: number): Html {

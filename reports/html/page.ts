@@ -15,7 +15,7 @@ export function page(title: string, body: Content): string {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="${policy}">
 <title>${title} · Faultline</title>
-<style>${asset("page.css")}${asset("phone.css")}${asset("sheet.css")}${asset("table.css")}</style>
+<style>${asset("page.css")}${asset("phone.css")}${asset("sheet.css")}${asset("table.css")}${asset("overview.css")}</style>
 </head>
 <body>
 <main>${body}</main>

@@ -20,6 +20,16 @@ export function note(text: Content): Html {
   return html`<p class="muted">${text}</p>`;
 }
 
+export function folded(title: string, ...body: readonly Content[]): Html {
+  return html`<details><summary>${title}</summary>${body}</details>`;
+}
+
+/** Keeps the layout of the lines after the first, such as the diff of an assertion. */
+export function withLines(text: string): Content {
+  const [first, ...rest] = text.split("\n");
+  return [first, rest.length > 0 && html`<code class="lines">${rest.join("\n")}</code>`];
+}
+
 export function callout(tone: Verdict, title: string, text: Content): Html {
   return html`<p class="callout ${tone}"><strong>${title}</strong> ${text}</p>`;
 }
@@ -36,8 +46,8 @@ export function quoteList(quotes: readonly QuoteView[]): Content {
 /** A row of headline figures. */
 export function cards(figures: readonly Fact[]): Html {
   const items = figures.map(
-    ({ label, value, detail, tone }) =>
-      html`<div><dt>${label}</dt><dd class="value ${tone}">${value}</dd><dd>${detail}</dd></div>`,
+    ({ label, value, detail, brief = detail, tone }) =>
+      html`<div><dt>${label}</dt><dd class="value ${tone}">${value}</dd><dd>${brief}</dd></div>`,
   );
   return html`<dl class="cards">${items}</dl>`;
 }

@@ -11,7 +11,14 @@ import { note } from "./parts.ts";
 import { runPage } from "./run.ts";
 
 export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
-  const { skipped = [], notes = [], summary, regressions = [], trends = [] } = batch;
+  const {
+    skipped = [],
+    notes = [],
+    summary,
+    regressions = [],
+    trends = [],
+    failedTests = [],
+  } = batch;
   const verdict = batch.verdict ?? worstVerdict(decisive(runs).map((run) => run.verdict.verdict));
   const word = verdict.toUpperCase();
   const [first] = runs;
@@ -19,7 +26,7 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
   if (
     runs.length === 1 &&
     first?.verdict.verdict === verdict &&
-    skipped.length + regressions.length + trends.length === 0
+    skipped.length + regressions.length + trends.length + failedTests.length === 0
   ) {
     const body = runPage(first, {
       hasCharts: true,
@@ -30,6 +37,6 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
   }
   return page(
     `${word} ${counted(runs.length, "run")}`,
-    manyRunsPage(runs, { verdict, skipped, notes, summary, regressions, trends }),
+    manyRunsPage(runs, { verdict, skipped, notes, summary, regressions, trends, failedTests }),
   );
 }

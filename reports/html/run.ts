@@ -7,9 +7,11 @@
 import { SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
+import { originOf, scopeNotes } from "../model/conclusion.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
 import { isExpectedViolation } from "../model/figures.ts";
+import { roundedMs } from "../model/format.ts";
 import type { RecoveryView } from "../model/recovery.ts";
 import { type Stage, UNEXPLAINED } from "../model/stages.ts";
 import { notJudgedOf, type SummaryView, summaryView } from "../model/summary.ts";
@@ -21,12 +23,14 @@ import {
   callout,
   cards,
   command,
+  folded,
   header,
   legend,
   note,
   quoteList,
   section,
   table,
+  withLines,
 } from "./parts.ts";
 import { callMap } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
@@ -62,14 +66,18 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   const { verdict, title } = run;
   const { hasCharts, eventsMax, remarks } = options;
   const details = hasCharts && hasRecord(run) ? readDetails(run) : null;
-  const view = summaryView(verdict);
+  const view = summaryView(verdict, roundedMs);
   const checks = checkRows(verdict);
   const events = details !== null && eventSection(details.timeline, eventsMax, run.record);
   // Logs are read against the charts, so they come directly after them.
   const hasLogs = (details?.timeline.serverLogs.length ?? 0) > 0;
   const notes = view.warnings.filter(({ tone }) => tone === undefined);
   return [
-    header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
+    header(
+      [badge(verdict.verdict), " ", verdict.scenario],
+      [title && `${title} · `, view.setting, ` · ${originOf([run])}`],
+    ),
+    scopeNotes([verdict]).map(note),
     headline(view),
     view.replay === SUITE_REPLAY
       ? note(`To repeat this, ${SUITE_REPLAY}.`)
@@ -104,7 +112,10 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
     details !== null && [blockMaps(details.audits), !hasLogs && events],
     checks.length > 0 &&
       section("Checks", table(["Result", "Check", "Finding"], checks, "unlabelled")),
-    section("Run", factList([...notes, ...view.details])),
+    section(
+      "Run",
+      factList([...notes, ...view.headline.filter(({ brief }) => brief), ...view.details]),
+    ),
   ];
 }
 
@@ -118,7 +129,7 @@ function checkRows(verdict: VerdictDocument): readonly Content[][] {
   const row = (result: Html, name: string, why: string): Content[] => [
     result,
     name,
-    html`<div class="prose">${why}</div>`,
+    html`<div class="prose">${withLines(why)}</div>`,
   ];
   return [
     ...verdict.checks.map((check) =>
@@ -136,12 +147,15 @@ function checkRows(verdict: VerdictDocument): readonly Content[][] {
 
 function headline(view: SummaryView): Content {
   const { problems, warnings, worst, worstLatency, headline: figures } = view;
-  const banner = (fact: Fact): Html => callout(fact.tone ?? "unknown", fact.label, factText(fact));
+  const banner = (fact: Fact): Html =>
+    callout(fact.tone ?? "unknown", fact.label, withLines(factText(fact)));
   return [
     cards([worst?.downtime ?? unknown("downtime", "not measured"), ...figures, ...worstLatency]),
     problems.map(banner),
     quoteList(view.quotes),
-    view.tested.map((fact) => callout(fact.tone ?? "pass", fact.label, fact.value)),
+    view.tested.map((fact) =>
+      fact.tone === undefined ? folded("Exercised", note(fact.value)) : banner(fact),
+    ),
     warnings.filter(({ tone }) => tone !== undefined).map(banner),
     worst !== null &&
       worst.stages.length > 0 &&

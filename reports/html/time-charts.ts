@@ -36,6 +36,12 @@ const OUTCOMES = [
   { field: "info", label: "indeterminate", colour: "var(--amber)" },
 ] as const;
 
+const CALLS = {
+  ok: { label: "succeeded", colour: "var(--green)" },
+  failed: { label: "failed", colour: "var(--red)" },
+  waiting: { label: "waited for a reply", colour: "var(--amber)" },
+} as const;
+
 const MARGINS = { marginLeft: 48, marginRight: 8, marginTop: 8, marginBottom: 24 };
 const CHARACTER_PIXELS = 6.5;
 /** A longer name would take a quarter of a chart on a phone. */
@@ -52,6 +58,7 @@ export function timeCharts(
   return section(
     "Timeline",
     timeline.states.length > 0 && hostLanes(timeline),
+    ownCallLane(timeline),
     curve !== null &&
       divergenceCharts(curve, (width, options) => overTime(timeline, width, options)),
     serverLogs(timeline),
@@ -164,6 +171,21 @@ function hostLanes(timeline: Timeline): Html {
     ...(timeline.leaders.length > 0 ? [LEADER] : []),
     ...(timeline.auditPauses.length > 0 ? [AUDIT] : []),
   ])}${lanes}`;
+}
+
+function ownCallLane(timeline: Timeline): Content {
+  if (timeline.ownCalls.length === 0) return null;
+  const periods = timeline.ownCalls.map((period) => {
+    const { label, colour } = CALLS[period.state];
+    return { ...period, colour, text: during(label, period) };
+  });
+  const drawing = chart("Your calls over time", (width) =>
+    overTime(timeline, width, {
+      height: 56,
+      marks: [Plot.barX(periods, { x1: "from", x2: "to", fill: "colour", title: "text" })],
+    }),
+  );
+  return html`<h3>Your calls</h3>${legend(Object.values(CALLS))}${drawing}`;
 }
 
 function serverLogs(timeline: Timeline): Content {

@@ -15,16 +15,16 @@ import { usesServices } from "../../harness/record/beds.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
-import type { HistoryLine, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
+import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
 import { isExpectedViolation } from "./figures.ts";
+import type { NamedRun } from "./series.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";
 import { type Traffic, trafficOf } from "./traffic.ts";
 import { worstVm } from "./vms.ts";
 
-export interface ReportedRun {
-  readonly verdict: VerdictDocument;
+export interface ReportedRun extends NamedRun {
   /** The run folder. It may be empty or missing, as after merging shards. */
   readonly record: string;
   readonly title?: string;

@@ -21,13 +21,14 @@ export function peakDivergence(divergence: Divergence): Fact | null {
   if (peakBlocks === 0)
     return { label, value: "0 blocks", detail: "the copies differed only by writes in flight" };
   const bound = divergence.hasUncountedWrites === true ? "at least " : "";
+  const brief = `${counted(endBlocks, "block")} at the end`;
   const parts = [
     sizeOfBlocks(peakBlocks),
     ...(peakWrites === null || (peakWrites === 0 && bound !== "")
       ? []
       : [`${bound}${counted(peakWrites, "acknowledged write")} on one side only`]),
     `the copies differed for ${ms(durationMs)}`,
-    `${counted(endBlocks, "block")} at the end`,
+    brief,
   ];
-  return { label, value: `peak ${counted(peakBlocks, "block")}`, detail: parts.join("; ") };
+  return { label, value: `peak ${counted(peakBlocks, "block")}`, detail: parts.join("; "), brief };
 }

@@ -6,6 +6,8 @@ export interface Fact {
   readonly value: string;
   /** What the value is based on, or why there is none. */
   readonly detail?: string;
+  /** Replaces a `detail` that is too long for a card. */
+  readonly brief?: string;
   /** Set if the reader should take notice. */
   readonly tone?: Verdict | undefined;
   /** The terminal shows it only with `--verbose`. */

@@ -30,7 +30,10 @@ export interface Caveat {
   readonly why: string;
 }
 
-/** Times are in milliseconds. Null means not measured, and is never shown as 0. */
+/**
+ * Times are in milliseconds. Null means not measured, and is never shown as 0. A wait that did not
+ * end is infinite, so that no maximum or median drops it.
+ */
 export interface RunFigures {
   /** The fault, site and VM with the longest downtime. */
   readonly worst: Recovery | null;
@@ -38,6 +41,10 @@ export interface RunFigures {
   readonly downtimeMs: number | null;
   /** The longest time from a fault until the system was redundant again. */
   readonly redundancyMs: number | null;
+  /** The longest wait of a suite's own calls for a success; the upper bound if it is a range. */
+  readonly ownGapMs: number | null;
+  /** The median latency of those calls. */
+  readonly ownP50Ms: number | null;
   /** The most blocks in which the copies differed at one time. */
   readonly peakBlocks: number | null;
   readonly availability: number | null;
@@ -58,6 +65,7 @@ export interface RunFigures {
 export function figuresOf(run: VerdictDocument): RunFigures {
   const { recovery, checks, broken } = run;
   const worst = longestOf(recovery);
+  const ownGap = run.ownCalls?.longestGapMs ?? null;
   const isJudged = (name: string): boolean =>
     checks.some((check) => check.name === name && check.verdict !== "unknown");
   const problems = WORST_FIRST.flatMap((verdict) =>
@@ -66,11 +74,13 @@ export function figuresOf(run: VerdictDocument): RunFigures {
   return {
     worst,
     downtimeMs: worst === null ? null : spanOf(worst),
-    redundancyMs: largest(recovery.map(({ redundantMs }) => redundantMs)),
+    redundancyMs: largest(recovery.map(({ redundantMs }) => redundantMs ?? Infinity)),
+    ownGapMs: ownGap === null ? null : (ownGap.atMost ?? Infinity),
+    ownP50Ms: run.ownCalls?.latencyMs.p50 ?? null,
     peakBlocks: run.divergence.peakBlocks ?? null,
     availability: run.availability,
     writeP50Ms: run.calmWriteMs?.p50 ?? null,
-    faultWriteP99Ms: largest(recovery.map((entry) => entry.writeLatencyMs?.during.p99 ?? null)),
+    faultWriteP99Ms: largest(recovery.map(faultWriteP99Of)),
     lostWrites: lostWritesOf(run),
     silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
     problems,
@@ -83,6 +93,12 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     ],
     caveats: caveatsOf(run),
   };
+}
+
+/** Infinite if every write during the fault was refused. */
+export function faultWriteP99Of({ writeLatencyMs }: Recovery): number | null {
+  const { p99 = null, failed = 0 } = writeLatencyMs?.during ?? {};
+  return p99 ?? (failed > 0 ? Infinity : null);
 }
 
 /** Which parts of a failed `replace` fail it alone. */

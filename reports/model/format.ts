@@ -47,6 +47,21 @@ export function formatMs(ms: number | null): string {
   return `${ms < 10 ? ms.toFixed(1) : Math.round(ms).toLocaleString("en-US")} ms`;
 }
 
+export type TimeFormat = (ms: number, resolutionMs?: number | null) => string;
+
+/** As `formatMs`, without the digits below the resolution's first: 1,262 ± 76 gives `1,260 ms`. */
+export function roundedMs(ms: number | null, resolutionMs: number | null = null): string {
+  if (ms === null || !Number.isFinite(ms) || resolutionMs === null) return formatMs(ms);
+  // A time below its resolution keeps one digit, or it would read as no time at all.
+  const step = 10 ** Math.floor(Math.log10(Math.min(resolutionMs, ms)));
+  return step < 1 ? formatMs(ms) : `${whole(Math.round(ms / step) * step)} ms`;
+}
+
+export function formatRedundancy(ms: number | null): string {
+  if (ms === 0) return "not lost";
+  return ms === Infinity ? "not restored" : formatMs(ms);
+}
+
 export function formatBlocks(blocks: number | null): string {
   return blocks === null ? "-" : counted(blocks, "block");
 }

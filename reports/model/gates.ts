@@ -4,13 +4,15 @@
  * or exceeded it most.
  */
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
-import type { GateResult, VerdictDocument } from "../../harness/record/types.ts";
+import type { GateName, GateResult, VerdictDocument } from "../../harness/record/types.ts";
 import { groupBy } from "./lists.ts";
 
 type GateOfRun = GateResult & { readonly run: VerdictDocument };
 
 export interface GateOverRuns {
   readonly verdict: GateResult["verdict"];
+  /** The figure that it limits. */
+  readonly name: string;
   readonly held: number;
   /** The runs that were not exempt. */
   readonly judged: number;
@@ -19,10 +21,20 @@ export interface GateOverRuns {
 
 const ORDER: readonly string[] = [...WORST_FIRST, "exempt"];
 
-/** One entry for each flag, and one for each kind of gate that the scenarios set themselves. */
+const NAMES: Readonly<Record<GateName, string>> = {
+  maxDowntimeMs: "Downtime",
+  maxRedundancyMs: "Time to redundancy",
+  minAvailability: "Availability",
+  maxWriteLatencyMs: "Write latency",
+  maxDivergenceBlocks: "Peak divergence",
+  maxLostWrites: "Lost writes",
+  maxRpoMs: "RPO",
+};
+
+/** One entry for each figure. A run with several limits on it must hold them all. */
 export function gatesOverRuns(runs: readonly VerdictDocument[]): readonly GateOverRuns[] {
   const all = runs.flatMap((run) => (run.gates ?? []).map((gate) => ({ ...gate, run })));
-  const groups = groupBy(all, ({ gate, source }) => `${source} ${gate}`);
+  const groups = groupBy(all, ({ gate }) => gate);
   return [...groups.values()].flatMap((group) => {
     const [worst] = group.toSorted(
       (left, right) =>
@@ -30,10 +42,15 @@ export function gatesOverRuns(runs: readonly VerdictDocument[]): readonly GateOv
         strainOf(right) - strainOf(left),
     );
     if (worst === undefined) return [];
-    const held = group.filter(({ verdict }) => verdict === "pass").length;
-    const judged = group.filter(({ verdict }) => verdict !== "exempt").length;
-    return { verdict: worst.verdict, held, judged, worst };
+    const applied = group.filter(({ verdict }) => verdict !== "exempt");
+    const judged = runsIn(applied);
+    const held = judged - runsIn(applied.filter(({ verdict }) => verdict !== "pass"));
+    return { verdict: worst.verdict, name: NAMES[worst.gate], held, judged, worst };
   });
+}
+
+function runsIn(gates: readonly GateOfRun[]): number {
+  return new Set(gates.map(({ run }) => run)).size;
 }
 
 /** Grows as the value nears its limit and passes it. */

@@ -3,10 +3,12 @@
  * time until redundancy returned, and write latency. summary.ts builds its views from this.
  * `isStack` means that the run tested a compose file's services.
  */
+
 import type { Latency, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { faultLabel } from "../trace/stack-words.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
-import { counted, instant, ms, whole } from "./format.ts";
+import { faultWriteP99Of } from "./figures.ts";
+import { counted, instant, ms, type TimeFormat, whole } from "./format.ts";
 import { type Stage, stagesOf } from "./stages.ts";
 
 /** A record names a site by its switch. */
@@ -24,39 +26,48 @@ export interface RecoveryView {
   readonly facts: readonly Fact[];
 }
 
-export function recoveryView(entry: Recovery, isStack = false, isCold = false): RecoveryView {
+export function recoveryView(
+  entry: Recovery,
+  isStack = false,
+  isCold = false,
+  time: TimeFormat = ms,
+): RecoveryView {
   const site =
     entry.site === undefined ? "" : `, clients at ${SITES.get(entry.site) ?? entry.site}`;
   const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
-  const stages = stagesOf(entry);
+  const stages = stagesOf(entry, time);
   return {
     fault: `${faultLabel(entry.fault, entry.target, isStack)}${site}${vm}`,
-    downtime: downtime(entry),
+    downtime: downtime(entry, time),
     stages,
     facts: [
-      downtime(entry),
+      downtime(entry, time),
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
-      isStack ? readiness(entry) : { label: "redundancy", value: redundancy(entry) },
-      ...optional("other stalls", otherStalls(entry)),
-      ...minor(latencies(entry, isCold)),
+      isStack ? readiness(entry, time) : { label: "redundancy", value: redundancy(entry, time) },
+      ...optional("other stalls", otherStalls(entry, time)),
+      ...minor(latencies(entry, isCold, time)),
     ],
   };
 }
 
-function otherStalls({ otherGaps }: Recovery): string {
+function otherStalls({ otherGaps, resolutionMs }: Recovery, time: TimeFormat): string {
   const [longest] = otherGaps.toSorted((left, right) => right.gapMs - left.gapMs);
   if (longest === undefined) return "";
-  const stall = `${ms(longest.gapMs)} at ${instant(longest.atMs)}`;
+  const stall = `${time(longest.gapMs, resolutionMs)} at ${instant(longest.atMs)}`;
   return otherGaps.length === 1 ? stall : `${whole(otherGaps.length)}, the longest ${stall}`;
 }
 
-function latencies({ writeLatencyMs }: Recovery, isCold: boolean): readonly Fact[] {
+function latencies(
+  { writeLatencyMs }: Recovery,
+  isCold: boolean,
+  time: TimeFormat,
+): readonly Fact[] {
   if (writeLatencyMs === undefined) return [];
   return (["before", "during", "after"] as const).flatMap((period) => {
     const { n, p50, p99, failed } = writeLatencyMs[period];
     if (n + failed === 0) return [];
     const value =
-      p50 === null || p99 === null ? "none succeeded" : `p50 ${ms(p50)}, p99 ${ms(p99)}`;
+      p50 === null || p99 === null ? "none succeeded" : `p50 ${time(p50)}, p99 ${time(p99)}`;
     const counts = [counted(n + failed, "write"), ...unsuccessful(writeLatencyMs[period])];
     if (isCold && period === "before") counts.push("cold");
     return { label: `writes ${period}`, value, detail: counts.join(", ") };
@@ -70,7 +81,12 @@ function unsuccessful({ unanswered, failed }: Latency): readonly string[] {
 }
 
 /** The highest write latency during any fault. Empty if none was measured. */
-export function worstLatency({ recovery, isCold }: VerdictDocument): readonly Fact[] {
+export function worstLatency(
+  { recovery, isCold }: VerdictDocument,
+  time: TimeFormat = ms,
+): readonly Fact[] {
+  if (recovery.some((entry) => faultWriteP99Of(entry) === Infinity))
+    return [unknown("write latency", "no write succeeded during a fault")];
   const [worst] = recovery
     .flatMap(({ writeLatencyMs }) => writeLatencyMs ?? [])
     .sort((left, right) => (right.during.p99 ?? 0) - (left.during.p99 ?? 0));
@@ -78,31 +94,36 @@ export function worstLatency({ recovery, isCold }: VerdictDocument): readonly Fa
   const { before, during } = worst;
   const parts = [
     "p99 during the fault",
-    ...(before.p99 === null ? [] : [`${ms(before.p99)} before it${isCold ? ", cold" : ""}`]),
+    ...(before.p99 === null ? [] : [`${time(before.p99)} before it${isCold ? ", cold" : ""}`]),
     ...unsuccessful(during),
   ];
-  return [{ label: "write latency", value: ms(worst.during.p99), detail: parts.join("; ") }];
+  return [{ label: "write latency", value: time(worst.during.p99), detail: parts.join("; ") }];
 }
 
-function downtime({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery): Fact {
+function downtime(
+  { interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery,
+  time: TimeFormat,
+): Fact {
   const label = "downtime";
-  const silence = silentMs === undefined ? "" : `; no reply in the last ${ms(silentMs)}`;
+  const silence =
+    silentMs === undefined ? "" : `; no reply in the last ${time(silentMs, resolutionMs)}`;
   if (measuredMs === null) return unknown(label, `no recovery was observed${silence}`);
-  const error = `± ${ms(resolutionMs ?? 0)}`;
-  if (interruptionMs !== null) return { label, value: ms(measuredMs), detail: error };
+  const error = `± ${time(resolutionMs ?? 0, 1)}`;
+  if (interruptionMs !== null)
+    return { label, value: time(measuredMs, resolutionMs), detail: error };
   const why = silence || "; the client process ran too late for a precise figure";
-  return unknown(label, `measured ${ms(measuredMs)} ${error}${why}`);
+  return unknown(label, `measured ${time(measuredMs, resolutionMs)} ${error}${why}`);
 }
 
 /** A service is up if it runs and passes any health check. */
-function readiness({ redundantMs }: Recovery): Fact {
+function readiness({ redundantMs }: Recovery, time: TimeFormat): Fact {
   const label = "services";
   if (redundantMs === null) return { label, value: "not all up again in this run" };
-  const value = redundantMs === 0 ? "all stayed up" : `all up again after ${ms(redundantMs)}`;
+  const value = redundantMs === 0 ? "all stayed up" : `all up again after ${time(redundantMs)}`;
   return { label, value };
 }
 
-function redundancy({ redundantMs }: Recovery): string {
+function redundancy({ redundantMs }: Recovery, time: TimeFormat): string {
   if (redundantMs === null) return "not restored in this run";
-  return redundantMs === 0 ? "never lost" : `restored after ${ms(redundantMs)}`;
+  return redundantMs === 0 ? "never lost" : `restored after ${time(redundantMs)}`;
 }

@@ -3,7 +3,7 @@
 export interface Regression {
   readonly scenario: string;
   readonly why: string;
-  /** `unknown` if the machine was overloaded, which can slow an unchanged build. */
+  /** `unknown` if a disturbance of the test accounts for it, or its repeats gave no result. */
   readonly verdict: "fail" | "unknown";
 }
 
@@ -13,6 +13,8 @@ export const METRICS = [
   { name: "time to redundancy", figure: "redundancyMs", floorMs: 1_500, share: 0.5 },
   { name: "write latency", figure: "writeP50Ms", floorMs: 5, share: 1 },
   { name: "write latency during the fault", figure: "faultWriteP99Ms", floorMs: 300, share: 1 },
+  { name: "the longest gap of your calls", figure: "ownGapMs", floorMs: 100, share: 0.15 },
+  { name: "the latency of your calls", figure: "ownP50Ms", floorMs: 5, share: 1 },
 ] as const;
 export type Metric = (typeof METRICS)[number];
 

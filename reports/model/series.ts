@@ -13,6 +13,17 @@ export interface SeriesId extends Pick<VerdictDocument, "scenario" | "conditions
   readonly setting: string;
 }
 
+export interface NamedRun {
+  readonly verdict: VerdictDocument;
+  /** Replaces the scenario's name where several clusters of a suite share it. */
+  readonly label?: string;
+}
+
+/** The name of a run's row in tables, comparisons and histories. */
+export function labelOf({ label, verdict }: NamedRun): string {
+  return label ?? verdict.scenario;
+}
+
 export function seriesOf(run: VerdictDocument): SeriesId {
   const { scenario, bed, system, conditions } = run;
   const level = protectionLevelOf(run);

@@ -3,7 +3,7 @@
  * and gives each its name in reports.
  */
 import type { Recovery, Stages } from "../../harness/record/types.ts";
-import { labelOfKey, ms } from "./format.ts";
+import { labelOfKey, ms, type TimeFormat } from "./format.ts";
 import { sum } from "./lists.ts";
 
 const LABELS: Readonly<Record<string, string>> & Readonly<Record<keyof Stages, string>> = {
@@ -47,13 +47,17 @@ export function stageMs({ stages }: Recovery, key: string): number | null {
 }
 
 /** They add up to the downtime. Empty if no failover took place. */
-export function stagesOf(entry: Recovery): readonly Stage[] {
+export function stagesOf(entry: Recovery, time: TimeFormat = ms): readonly Stage[] {
   const stages = stageKeys([entry.stages]).map((key): Stage => {
     const span = stageMs(entry, key);
-    return { key, text: `${stageLabel(key)} ${span === null ? "not seen" : ms(span)}`, ms: span };
+    return {
+      key,
+      text: `${stageLabel(key)} ${span === null ? "not seen" : time(span, 1)}`,
+      ms: span,
+    };
   });
   if (stages.every((stage) => stage.ms === null)) return [];
   const rest = (entry.measuredMs ?? 0) - sum(stages.map((stage) => stage.ms));
   if (rest < UNEXPLAINED_MIN_MS) return stages;
-  return [...stages, { key: UNEXPLAINED, text: `${UNEXPLAINED} ${ms(rest)}`, ms: rest }];
+  return [...stages, { key: UNEXPLAINED, text: `${UNEXPLAINED} ${time(rest, 1)}`, ms: rest }];
 }

@@ -21,7 +21,7 @@ import {
   isExpectedViolation,
   strictnessOf,
 } from "./figures.ts";
-import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
+import { counted, instant, labelOfKey, ms, type TimeFormat, whole } from "./format.ts";
 import { sum } from "./lists.ts";
 import { ownCallErrors, ownCallsFact } from "./own-calls.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
@@ -51,13 +51,13 @@ export interface SummaryView {
   readonly details: readonly Fact[];
 }
 
-export function summaryView(document: VerdictDocument): SummaryView {
+export function summaryView(document: VerdictDocument, time: TimeFormat = ms): SummaryView {
   const { seed, bed, operations, proxy, commit, isCold } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
   const isStack = usesServices(bed);
-  const view = worst === null ? null : recoveryView(worst, isStack, isCold);
+  const view = worst === null ? null : recoveryView(worst, isStack, isCold, time);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
     setting: `seed ${seed}, bed ${bed}, ${subjectOf(document)}`,
@@ -75,7 +75,9 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...optional("exercised", document.tested?.summary),
       ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
     ],
-    recoveries: slowestRecoveries(document).map((entry) => recoveryView(entry, isStack, isCold)),
+    recoveries: slowestRecoveries(document).map((entry) =>
+      recoveryView(entry, isStack, isCold, time),
+    ),
     vms: vmFacts(document),
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [
@@ -85,7 +87,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       gated(availability(document), "minAvailability"),
       ...failedRequests(document),
     ],
-    worstLatency: worstLatency(document).map((fact) => gated(fact, "maxWriteLatencyMs")),
+    worstLatency: worstLatency(document, time).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
     warnings: warningsOf(document),
     details: [

@@ -3,8 +3,10 @@
  * the periods of faults, and the event log. Times are in seconds.
  */
 
+import * as v from "valibot";
 import { isErrorLine } from "../../harness/check/error-lines.ts";
 import { pausesIn } from "../../harness/check/recovery/pauses.ts";
+import { CALL_STATES, type CallPeriod } from "../../harness/record/own-calls.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
 import { wordOf } from "../trace/recorded.ts";
@@ -48,6 +50,8 @@ export interface Timeline {
   readonly faults: readonly FaultSpan[];
   /** The harness pauses the hosts to compare their disks. Clients stall, but it is not downtime. */
   readonly auditPauses: readonly Span[];
+  /** How a suite's own calls fared. */
+  readonly ownCalls: readonly (Span & Pick<CallPeriod, "state">)[];
   /** Each takeover and re-election. */
   readonly leaders: readonly Moment[];
   /** The log output of external servers, such as etcd's nodes or a compose file's services. */
@@ -82,6 +86,7 @@ export function timelineOf(
       ...pausesIn(events).map(({ from, to }) => ({ from: seconds(from), to: seconds(to) })),
       ...auditPauses(events),
     ],
+    ownCalls: ownCallsIn(events),
     leaders: shown
       .filter(({ event }) => event?.what === "promoted" || event?.what === "re-elected")
       .slice(1)
@@ -95,6 +100,16 @@ export function timelineOf(
     log: rows.filter(({ noise }) => noise === null || noise === "log"),
     story: storyOf(shown, isStack),
   };
+}
+
+const periodsSchema = v.array(
+  v.object({ from: v.number(), to: v.number(), state: v.picklist(CALL_STATES) }),
+);
+
+function ownCallsIn(events: readonly RunEvent[]): Timeline["ownCalls"] {
+  const periods = events.find(({ what }) => what === "own-calls")?.["periods"];
+  if (!v.is(periodsSchema, periods)) return [];
+  return periods.map(({ from, to, state }) => ({ from: seconds(from), to: seconds(to), state }));
 }
 
 function storyOf(rows: readonly Row[], isStack: boolean): readonly Row[] {

@@ -6,9 +6,9 @@
 import { batchCases, casesOf, isTrouble } from "../ci/cases.ts";
 import { baselineNotes, comparisonTable } from "../ci/comparison.ts";
 import {
+  exercisedNotes,
   headline,
   overviewNotes,
-  overviewTable,
   overviewTables,
   servicesIn,
   TEXT_COLUMNS,
@@ -34,9 +34,9 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   const failures = casesOf({ ...summary, baseline: null, problems: [] }).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
   return paragraphs([
-    tableLines(overviewTable(summary), screen),
-    overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
+    ...overviewTables(summary).map((table) => tableLines(table, screen)),
     ...comparisonBlocks(summary, screen),
+    notesOf(summary, screen),
     ...failures.slice(0, FAILURES_MAX).map((test) => failureLines(test, screen)),
     hidden > 0 ? [`${hidden} more did not pass.`] : [],
     ...batchCases(summary).map((test) => failureLines(test, screen)),
@@ -86,10 +86,15 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
     ...overviewTables(summary).map((grid) =>
       grid.flatMap((row) => gridLines(row.map(plainText), screen)),
     ),
-    overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
+    notesOf(summary, screen),
     ...comparisonBlocks(summary, screen),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
   ]);
+}
+
+function notesOf(summary: RunSummary, screen: Screen): readonly string[] {
+  const notes = [...overviewNotes(summary), ...exercisedNotes(summary)];
+  return notes.flatMap((note) => noteLines(note, screen));
 }
 
 /** A command at the end of a note is wrapped so that it can be pasted. */
@@ -163,7 +168,8 @@ function tableLines(table: readonly (readonly string[])[], screen: Screen): read
     const head = `${index === 0 ? padded : paintStatus(padded, screen)}  ${name.padEnd(nameWidth)}`;
     const tail = figures
       .map((cell, column) => `  ${cell.padStart(widths[TEXT_COLUMNS + column] ?? 0)}`)
-      .join("");
+      .join("")
+      .trimEnd();
     return name.length <= nameWidth
       ? head + tail
       : [head, " ".repeat(statusWidth + 2 + nameWidth) + tail];

@@ -25,7 +25,7 @@ export const HOST_STATES = {
   unprotected: { letter: "u", meaning: "unprotected" },
   "resync-source": { letter: "f", meaning: "resync source" },
   "resync-target": { letter: "t", meaning: "resync target" },
-  redirect: { letter: "r", meaning: "using the peer's disk" },
+  redirect: { letter: "r", meaning: "sharing one disk" },
   blocked: { letter: "w", meaning: "waiting" },
   suspended: { letter: "w", meaning: "waiting" },
   stopped: { letter: "h", meaning: "halted (the VMs differ)" },

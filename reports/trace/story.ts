@@ -119,7 +119,11 @@ export function createStory(
 ): (event: RunEvent, described: Description) => string | null {
   const tellers = isStack ? { ...TELLERS, ...STACK_TELLERS } : TELLERS;
   const last = new Map<string, string>();
+  let isMeasuring = true;
   return (event, { text, mark }) => {
+    if (event.what === "converged" || event.what === "not-converged") isMeasuring = false;
+    // The end of a run closes every open fault, but a killed host stays down.
+    if (!isMeasuring && event["fault"] === "kill-host" && event["state"] === "healed") return null;
     if (noiseOf(event) !== null) return null;
     const { source, what } = event;
     const isProcess = source !== "harness" && source !== "invariant";

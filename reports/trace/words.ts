@@ -32,7 +32,7 @@ export interface Description {
 type Describer = (event: RunEvent, names: Names) => string | Description;
 type Describers = ReadonlyMap<string, Describer>;
 
-const COMMANDS: ReadonlySet<string> = new Set(OPERATOR_COMMANDS);
+export const COMMANDS: ReadonlySet<string> = new Set(OPERATOR_COMMANDS);
 
 /** The kind of a frequent, low-information event; null for any other event. */
 export function noiseOf(event: RunEvent): string | null {

@@ -76,7 +76,7 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
 
 async function checkManyRuns(t: Test, browser: Browser, path: string): Promise<void> {
   const { page, problems } = await openFile(browser, path);
-  await checkLayout(t, page, ["h1", ".callout", ".cards", ".distribution"]);
+  await checkLayout(t, page, ["h1", ".callout", ".conclusion", ".bars"]);
   await page.getByRole("link", { name: "1/2" }).click();
   await page.locator(".overview").waitFor({ state: "hidden" });
   t.equal(

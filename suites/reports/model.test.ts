@@ -155,13 +155,15 @@ await t.test("padding is dropped from a value unless it is damaged", async (t) =
 });
 
 await t.test("the matrix separates levels and beds, and counts an endless outage", async (t) => {
-  const { columns, rows } = matrixOf([
-    withDowntime(200),
-    withDowntime(300),
-    withDowntime(null, { verdict: "fail" }),
-    withDowntime(900, { bed: "local" }),
-    withDowntime(20, { scenario: "level3/kill-active", level: 3 }),
-  ]);
+  const { columns, rows } = matrixOf(
+    [
+      withDowntime(200),
+      withDowntime(300),
+      withDowntime(null, { verdict: "fail" }),
+      withDowntime(900, { bed: "local" }),
+      withDowntime(20, { scenario: "level3/kill-active", level: 3 }),
+    ].map((verdict) => ({ verdict, record: "" })),
+  );
   t.same(columns, ["Level 2 (local)", "Level 2 (sim)", "Level 3 (sim)"]);
   t.same(
     rows.map(({ name }) => name),

@@ -2,9 +2,15 @@
  * Tests the overview page of an HTML report of many runs. A gate is a limit on a figure, such as
  * downtime.
  */
+
 import t from "tap";
 import type { GateResult } from "../../harness/record/types.ts";
+import { summarizeResults } from "../../reports/ci/cases.ts";
+import { overviewTable } from "../../reports/ci/overview.ts";
+import { pointOf } from "../../reports/history/builds.ts";
 import { renderReport } from "../../reports/html/report.ts";
+import { roundedMs } from "../../reports/model/format.ts";
+import { medianOf } from "../../reports/model/tracked.ts";
 import { entry } from "../chaos/batch/entries.ts";
 
 function overviewOf(...runs: Parameters<typeof renderReport>[0]): string {
@@ -27,16 +33,62 @@ function gated(scenario: string, value: number) {
 
 await t.test("a gate shows how often it held, and its worst run", async (t) => {
   const passing = [gated("a/one", 100), gated("a/two", 400)];
-  t.match(overviewOf(...passing), /Gates[\s\S]*PASS.*2 of 2 runs.*a\/two<\/a>: downtime 400 ms/);
+  t.match(
+    overviewOf(...passing),
+    /Gates[\s\S]*PASS.*Downtime.*2 of 2 runs.*a\/two<\/a>: downtime 400 ms/,
+  );
   t.match(overviewOf(...passing, gated("a/slow", 900)), /Gates[\s\S]*FAIL.*2 of 3 runs.*900 ms/);
   t.notMatch(overviewOf(entry(100), entry(200)), "Gates");
 });
 
-await t.test("scenarios of one level each are a list, and not a half-empty grid", async (t) => {
-  const own = [entry(100, { scenario: "level2/x" }), entry(9, { scenario: "level3/y", level: 3 })];
-  t.match(overviewOf(...own), '<td data-label="System">Level 3 (local)');
-  const shared = own.map((run) => ({ ...run, verdict: { ...run.verdict, scenario: "any/x" } }));
-  t.match(overviewOf(...shared), "<th>Level 3 (local)</th>");
+await t.test("the page opens with both levels, and without an intended outage", async (t) => {
+  const page = overviewOf(
+    { ...entry(200, { scenario: "level2/x" }), record: "20260301T101500_000Z-level2-x-1" },
+    entry(20, { scenario: "level3/x", level: 3 }),
+    entry(5_000, { scenario: "level3/halt", level: 3, intendedOutage: "both hosts halt" }),
+  );
+  const [opening, table] = page.split("<h2>Results");
+  t.match(opening, "2026-03-01 · real processes");
+  t.match(opening, "All 3 runs passed; lost writes were not checked.");
+  t.match(opening, "200 ms for Level 2 and 20 ms for Level 3, apart from 1 intended outage.");
+  t.match(opening, /class="bars".*A title.*Level 2.*200 ms.*Level 3.*20 ms/s);
+  t.notMatch(opening, "5,000");
+  const unshared = entry(900, { scenario: "a/c", level: 3 });
+  t.match(
+    overviewOf(entry(200), entry(20, { level: 3 }), unshared),
+    "20 ms for Level 3 in the 1 case that they share, and 900 ms in the others.",
+  );
+  t.match(table, /A host fails.*5,000 ms/s);
+  t.match(overviewOf(entry(1, { bed: "sim" }), entry(2)), "1 on real processes, 1 simulated");
+});
+
+await t.test("no worst value or median drops a run that did not recover", async (t) => {
+  const dead = entry(200);
+  const restored = dead.verdict.recovery.map((fault) => ({ ...fault, redundantMs: 13 }));
+  const healed = entry(200, { recovery: restored });
+  const both = entry(200, { recovery: [...restored, ...dead.verdict.recovery] });
+  for (const [runs, text] of [
+    [[healed], "13 ms"],
+    [[both], "not restored"],
+    [[healed, dead], "not restored"],
+  ] as const) {
+    t.equal(overviewTable(summarizeResults({ command: "run", commit: "", runs }))[1]?.[4], text);
+    t.match(overviewOf(healed, ...runs), `"Time to redundancy">${text}`);
+  }
+  t.equal(
+    medianOf(
+      [100, 300, null].map((ms) => pointOf(entry(ms))),
+      "downtimeMs",
+    ),
+    300,
+  );
+});
+
+await t.test("a time is rounded to its resolution, but never to zero", async (t) => {
+  t.same(
+    [roundedMs(1_262.4, 76), roundedMs(219.4, 2), roundedMs(32, 200), roundedMs(Infinity, 2)],
+    ["1,260 ms", "219 ms", "30 ms", "no end"],
+  );
 });
 
 await t.test("a histogram is drawn only for downtimes that differ", async (t) => {

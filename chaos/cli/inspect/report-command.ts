@@ -1,13 +1,15 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 
-import { existsSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { existsSync, realpathSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { isLiveFolder } from "../../../harness/record/incidents.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
+import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { failuresWithoutRun } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { type Trend, trendsOf } from "../../../reports/history/trends.ts";
 import { renderHistory } from "../../../reports/html/history.ts";
@@ -23,6 +25,7 @@ import {
   type Summaries,
 } from "../../experiments/batch/stored-builds.ts";
 import { summaryFileName, summaryIn } from "../../experiments/batch/summary-file.ts";
+import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";
@@ -49,7 +52,7 @@ function reportOfResults(
   shell: Shell,
 ): { readonly page: string; readonly leftOut: readonly string[] } {
   const found = folders.map((given) => resultsIn(given, shell));
-  const paths = folders.map((given) => resolve(shell.cwd, given));
+  const summaries = found.flatMap((each) => each.commands);
   const { runs, unreadable } = readRuns(found.flatMap(({ records }) => records));
   const damaged = new Map(found.flatMap((each) => [...each.damaged]));
   const leftOut = [...unreadable, ...damaged.values()];
@@ -61,7 +64,7 @@ function reportOfResults(
   );
   // Scripts read the path from stdout.
   shell.err(renderChanges(trends, shell.errScreen));
-  if (runs.length === 0) {
+  if (runs.length === 0 && summaries.flatMap(failuresWithoutRun).length === 0) {
     if (trends.length > 0) return { page: renderHistory(trends, leftOut), leftOut };
     throw new HarnessError("BAD_RECORD", leftOut.join("\n"), {
       hint:
@@ -70,9 +73,6 @@ function reportOfResults(
           : PATH_HINT,
     });
   }
-  const summaries = paths
-    .filter((path) => !damaged.has(join(path, summaryFileName(null))))
-    .flatMap(summaryIn);
   return { page: pageOfRuns(runs, summaries, trends, leftOut), leftOut };
 }
 
@@ -84,7 +84,9 @@ function pageOfRuns(
 ): string {
   const regressions = summaries.flatMap(({ baseline }) => baseline?.regressions ?? []);
   const notes = [...summaries.flatMap(({ problems }) => problems), ...leftOut];
+  const failedTests = summaries.flatMap(failuresWithoutRun);
   const verdict = worstVerdict([
+    ...failedTests.map(({ status }) => status),
     ...runs.map((run) => run.verdict.verdict),
     ...notes.map(() => "unknown"),
     ...regressions.map((regression) => regression.verdict),
@@ -94,13 +96,50 @@ function pageOfRuns(
   );
   const hasHistory = commits.size > 1 || trends.some(({ builds }) => builds.length > 1);
   const summary = summaries.length === 1 ? summaries[0] : undefined;
-  return renderReport(runs, {
+  return renderReport(withTitles(runs, summaries), {
+    failedTests,
     verdict,
     notes,
     summary,
     regressions,
     trends: hasHistory ? trends : [],
   });
+}
+
+/** A run folder has no title. Its command's summary does, and so does a built-in scenario. */
+function withTitles(
+  runs: readonly ReportedRun[],
+  summaries: readonly RunSummary[],
+): readonly ReportedRun[] {
+  const entries = summaries.flatMap((summary) => summary.runs);
+  const byFolder = new Map(entries.map((entry) => [basename(entry.record), entry]));
+  const used = new Set(runs.map(({ verdict }) => verdict.scenario));
+  const builtIn = new Map(
+    scenarioNames().flatMap((name) => (used.has(name) ? [[name, loadScenario(name).title]] : [])),
+  );
+  return runs.map((run) => {
+    const { scenario, replay } = run.verdict;
+    const title = replay === SUITE_REPLAY ? undefined : builtIn.get(scenario);
+    return { ...(title && { title }), ...byFolder.get(basename(run.record)), ...run };
+  });
+}
+
+/**
+ * The folder's own summary, and that of each suite with runs below it. A summary without its runs
+ * may be a baseline, whose failures are not those of this build.
+ */
+function commandsIn(
+  path: string,
+  records: readonly string[],
+  { damaged }: Summaries,
+): readonly RunSummary[] {
+  const read = (folder: string): readonly RunSummary[] =>
+    damaged.has(join(folder, summaryFileName(null))) ? [] : summaryIn(folder);
+  const root = realpathSync(path);
+  const below = [...new Set(records.map((record) => relative(root, dirname(dirname(record)))))]
+    .filter((folder) => folder !== "" && !folder.startsWith(".."))
+    .flatMap((folder) => read(join(path, folder)));
+  return [...read(path), ...below.filter(({ command }) => command === "suite")];
 }
 
 function writeReport(page: string, output: string, shell: Shell): void {
@@ -115,7 +154,7 @@ function writeReport(page: string, output: string, shell: Shell): void {
 function resultsIn(
   given: string,
   { cwd }: Shell,
-): Summaries & { readonly records: readonly string[] } {
+): Summaries & { readonly records: readonly string[]; readonly commands: readonly RunSummary[] } {
   const path = resolve(cwd, given);
   if (!existsSync(path)) throw new UsageError(`${given} does not exist`, PATH_HINT);
   if (isLiveFolder(path))
@@ -127,9 +166,11 @@ function resultsIn(
     records: findRunFolders(path),
     ...readSummaries(path),
   }));
-  if (found.records.length + found.builds.length + found.damaged.size === 0)
+  const commands = commandsIn(path, found.records, found);
+  const failedTests = commands.flatMap(failuresWithoutRun);
+  if (found.records.length + found.builds.length + found.damaged.size + failedTests.length === 0)
     throw new UsageError(`${given} is not a folder with runs, or a summary of runs`, PATH_HINT);
-  return found;
+  return { ...found, commands };
 }
 
 function orUsageError<Result>(what: string, hint: string, access: () => Result): Result {

@@ -54,13 +54,17 @@ function parseShard(text: string): Shard {
 }
 
 const RUN_HELP = `
+Test beds: local is real processes behind Toxiproxy, and sim a simulator.
+compose puts Faultline's hosts in Docker, containers runs your own compose file,
+and ssh uses your own machines.
+
 With a compose file and no scenario, it tests every service and prints a table.
 Each run writes its plan, history, events, verdict and logs to <out>/runs/.
 The results of all runs go to <out>/summary.json. See docs/guides/ci.md.
 
 Examples:
-  faultline run --system ./docker-compose.yml --workload ./requests.http
-  faultline run --system compose.yml --workload ./requests.http --columns quick
+  faultline run smoke --reporter html
+  faultline run level2 level3 --bed sim --reporter html
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run any/kill-primary --system etcd --option electionMs=500
@@ -70,6 +74,7 @@ Examples:
   faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
   faultline run 'splitsite/*' --ssh b=ops@ams1,third=ops@par1
   faultline run --all --bed sim --baseline last/summary.json
+  faultline run --system compose.yml --workload ./requests.http --columns quick
 ${EXIT_HELP}`;
 
 const SIM_HELP = `
@@ -125,8 +130,9 @@ function commandOfRuns(program: Command, name: string) {
 export function addSuite(program: Command, shell: Shell, end: End): void {
   program
     .command("suite")
-    .description("Run your own tap files and list their run folders.")
-    .argument("[files...]", "tap files (default: what tap finds)")
+    .description("Run your own tap files and report their figures.")
+    .argument("[files...]", "tap files or folders (default: what tap finds)")
+    .option(...BASELINE)
     .option(...REPORTER)
     .option("--out <dir>", "output folder", OUT_FOLDER)
     .addHelpText("after", "\nHow to write one: docs/guides/ci.md")

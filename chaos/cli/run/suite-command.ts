@@ -2,18 +2,24 @@
 
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import { revisionOf } from "../../../harness/record/project.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { isTrouble, summarizeResults } from "../../../reports/ci/cases.ts";
+import type { RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
+import { describeRun, renderSummary } from "../../../reports/text/results.ts";
+import { compareWithBaseline, isSameTest, type Rerun } from "../../experiments/batch/baseline.ts";
 import { prepareReports, type ReportOptions } from "../../experiments/batch/reporters.ts";
-import { runTap, tapIn } from "../../experiments/batch/run-tap.ts";
-import { storedEntry } from "../../experiments/batch/summary-file.ts";
+import { runTap, type TapRun, tapIn } from "../../experiments/batch/run-tap.ts";
+import { recordAssertions } from "../../experiments/batch/suite-runs.ts";
+import { readBaseline } from "../../experiments/batch/summary-file.ts";
+import { progressTo } from "../shared/progress.ts";
 import { publish } from "../shared/publish.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 const FILTERS = ["FAULTLINE_TEST_CASES", "TAP_GREP", "TAP_ONLY"];
 
 /**
- * @returns tap's exit status: 0 when everything passed; that of `unknown` if no case ran
+ * @returns tap's exit status if a test failed, and otherwise that of the verdict
  * @throws UsageError where tap is not installed
  */
 export async function suiteCommand(
@@ -23,10 +29,16 @@ export async function suiteCommand(
 ): Promise<number> {
   const tap = tapIn(shell.cwd);
   const isReported = options.reporter !== undefined;
-  const reports = isReported ? prepareReports(options, shell) : [];
+  const earlier = options.baseline === undefined ? null : readBaseline(options.baseline, shell.cwd);
+  const reports = prepareReports(options, shell);
   // Without a colour terminal, tap prints raw TAP anyway.
   const isRaw = isReported || !(shell.outScreen.isTty && shell.outScreen.colour);
-  const { exitCode, tests, fresh } = await runTap(tap, files, { ...options, isRaw }, shell);
+  const first = await runTap(tap, files, { ...options, isRaw }, shell);
+  const { exitCode, tests, fresh } = first;
+  const runs = recordAssertions(first, shell.cwd);
+  const rerun = repeater(tap, first, options.out, shell);
+  const isCompared = earlier !== null && !shell.signal.aborted;
+  const baseline = isCompared ? await compareWithBaseline(runs, earlier, rerun) : null;
   const isEmpty = exitCode === 0 && tests.every(({ status }) => status === "skipped");
   const ended = isEmpty ? EXIT_STATUS.unknown : (exitCode ?? STATUS.crashed);
   const status = shell.signal.aborted ? STATUS.interrupted : ended;
@@ -34,18 +46,45 @@ export async function suiteCommand(
   const summary = summarizeResults({
     command: "suite",
     commit: commitOf(shell.packageRoot),
-    runs: fresh.flatMap((folder) => storedEntry(folder) ?? []),
+    project: revisionOf(shell),
+    runs,
+    baseline,
     tests,
     problems: status === 0 || tests.some(isTrouble) ? [] : [problem],
   });
+  const text = textOf(summary, fresh, shell);
+  const published = await publish(summary, { files: reports, json: false, text }, shell);
+  if (isEmpty) shell.err(`${problem}\n`);
+  return status === 0 ? published : status;
+}
+
+/** Runs a suspect's whole file again, once a round, because its tests may depend on each other. */
+function repeater(tap: string, { started }: TapRun, out: string, shell: Shell): Rerun {
+  const progress = progressTo(shell, { isQuiet: false });
+  const repeats = new Map<string, readonly RunEntry[]>();
+  return async ([suspect], round) => {
+    const file = started.find(({ folder }) => folder === suspect?.record)?.file;
+    if (suspect === undefined || file === undefined || shell.signal.aborted) return [];
+    const key = `${round} ${file}`;
+    if (!repeats.has(key)) {
+      const again = await runTap(tap, [file], { out, isRaw: true, isQuiet: true }, shell);
+      repeats.set(key, recordAssertions(again, shell.cwd));
+    }
+    const runs = repeats.get(key)?.filter((run) => isSameTest(run, suspect)) ?? [];
+    for (const run of runs) progress(`[repeat] ${describeRun(run)}`);
+    return runs;
+  };
+}
+
+function textOf(summary: RunSummary, fresh: readonly string[], shell: Shell): string {
   const lines = fresh.map((folder) => {
     const verdict = summary.runs.find(({ record }) => record === folder)?.verdict.verdict;
     return `  ${(verdict ?? "unjudged").toUpperCase().padEnd(9)}${shortPath(folder, shell.cwd)}\n`;
   });
-  const text = lines.length === 0 ? "" : `\nRecords:\n${lines.join("")}`;
-  await publish(summary, { files: reports, json: false, text }, shell);
-  if (isEmpty) shell.err(`${problem}\n`);
-  return status;
+  const records = lines.length === 0 ? "" : `\nRecords:\n${lines.join("")}`;
+  const table = `\n${renderSummary(summary, shell.outScreen)}`;
+  // A suite that did not pass must not end with the PASS of a record.
+  return summary.verdict === "pass" ? table + records : records + table;
 }
 
 function noCaseRan({ env }: Shell): string {

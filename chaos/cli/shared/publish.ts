@@ -23,7 +23,9 @@ export async function publish(results: RunSummary, output: Output, shell: Shell)
   shell.out(text ?? (json ? encodeSummary(summary) : renderSummary(summary, shell.outScreen)));
   await writeReports(summary, files);
   // Without --reporter, the last line of a single scenario is its run folder; scripts rely on it.
-  const listed = text === undefined ? files : files.slice(1);
+  // A page that is the only report is for a person, who needs one path.
+  const isPageOnly = files.length === 2 && files[1]?.name === "html";
+  const listed = text === undefined && !isPageOnly ? files : files.slice(1);
   if (!json) for (const { path } of listed) shell.out(`${shortPath(path, shell.cwd)}\n`);
   if (shell.signal.aborted) return STATUS.interrupted;
   // The mistake is in the user's file, although only a running system could show it.

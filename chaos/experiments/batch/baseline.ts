@@ -2,9 +2,12 @@
  * Implements `--baseline`: finds the scenarios that became slower than in an earlier summary.json
  * by more than run-to-run noise.
  */
-import { median, medianAbsoluteDeviation } from "simple-statistics";
+
+import { isDeepStrictEqual } from "node:util";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
+import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
+import { isTrouble } from "../../../reports/ci/cases.ts";
 import type {
   Change,
   Comparison,
@@ -13,25 +16,21 @@ import type {
   RunEntry,
 } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
-import { formatMs } from "../../../reports/model/format.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
-import { allowedRise, METRICS, type Metric } from "../../../reports/model/regression.ts";
-import { differencesBetween, seriesOf } from "../../../reports/model/series.ts";
+import { METRICS } from "../../../reports/model/regression.ts";
+import { differencesBetween, labelOf, seriesOf } from "../../../reports/model/series.ts";
+import { type TrackedFigures, trackedOf } from "../../../reports/model/tracked.ts";
+import { doubtAbout, increaseOf, type Pair } from "./increase.ts";
 
-export type Baseline = Pick<Results, "commit" | "project" | "runs"> & Pick<Comparison, "missing">;
+export type Baseline = Pick<Results, "commit" | "project" | "runs"> &
+  Partial<Pick<Results, "tests">> &
+  Pick<Comparison, "missing">;
 
-/** An increase of more than this many standard errors is not put down to noise. */
-const STANDARD_ERRORS = 3;
-/** Converts a median absolute deviation to a standard deviation, assuming normal noise. */
-const MAD_TO_SIGMA = 1.4826;
 /** How often a regression in real time must repeat before it is reported. */
 const CONFIRMATIONS = 2;
 
-/** The runs of the baseline, by `pairKey`. */
-type Earlier = ReadonlyMap<string, RunEntry>;
-
-/** Runs the same plans again. */
-export type Rerun = (runs: readonly RunEntry[]) => Promise<readonly RunEntry[]>;
+/** Runs the same plans again, and returns their runs in any order. `round` counts from 0. */
+export type Rerun = (runs: readonly RunEntry[], round: number) => Promise<readonly RunEntry[]>;
 
 /** Compares passing runs only: the others already decide the verdict, and their times mislead. */
 export async function compareWithBaseline(
@@ -42,27 +41,28 @@ export async function compareWithBaseline(
   // Of several runs with one key, a passing one comes last and so counts.
   const candidates = [...baseline.runs, ...baseline.runs.filter(hasPassed)];
   const earlier = new Map(candidates.map((run) => [pairKey(run), run]));
+  const pairOf = (now: RunEntry): Candidate => ({
+    now,
+    old: baseline.runs.find((old) => isSameTest(now, old)) ?? earlier.get(pairKey(now)),
+  });
+  // A suite that threw before it started a cluster has left no run.
+  const failedFiles = new Set(baseline.tests?.filter(isTrouble).map(({ group }) => group));
   const changes: Change[] = [];
   const compared: string[] = [];
   const unmatched: string[] = [];
   const repaired: string[] = [];
   const regressions: Regression[] = [];
-  for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
-    const pairs = all.map((now) => ({ now, old: earlier.get(pairKey(now)) }));
-    const alike = pairs.filter((pair) => whyUnlike(pair) === null);
-    const passed = alike.map(({ now }) => now);
-    changes.push(changeOf(scenario, alike.length > 0 ? alike : pairs));
-    (passed.length > 0 ? compared : unmatched).push(scenario);
-    const hadTrouble = pairs.some(({ old }) => old !== undefined && !hasPassed(old));
+  for (const [scenario, all] of groupBy(runs, labelOf)) {
+    const pairs = all.map(pairOf);
+    const alike = pairs.filter((pair): pair is Pair => whyUnlike(pair) === null);
+    (alike.length > 0 ? compared : unmatched).push(scenario);
+    const hadTrouble = pairs.some(({ now, old }) =>
+      old === undefined ? failedFiles.has(now.test?.file ?? "") : !hasPassed(old),
+    );
     if (hadTrouble && all.every(hasPassed)) repaired.push(scenario);
-    const { reasons, isUnconfirmed = false } = await confirmedIncreases(earlier, passed, rerun);
-    if (reasons.length === 0) continue;
-    // The median is unaffected while fewer than half of the runs are overloaded.
-    const overloaded = passed.filter(({ verdict }) => verdict.overload !== undefined);
-    const isCalm = overloaded.length < passed.length / 2;
-    const why = [...reasons, ...(isCalm ? [] : ["the machine was overloaded"])].join("; ");
-    const isCertain = isCalm && !isUnconfirmed;
-    regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
+    const { regression, repeats } = await confirmedIncreases(alike, rerun);
+    changes.push(changeOf(scenario, alike.length > 0 ? alike : pairs, repeats));
+    if (regression !== null) regressions.push({ scenario, ...regression });
   }
   const { commit, project, missing } = baseline;
   const found = { compared, unmatched, regressions, ...(repaired.length > 0 && { repaired }) };
@@ -70,13 +70,13 @@ export async function compareWithBaseline(
   return { commit, ...(project && { project }), ...found, changes };
 }
 
-interface Pair {
+interface Candidate {
   readonly now: RunEntry;
   readonly old: RunEntry | undefined;
 }
 
 /** Null if the two runs may be compared. */
-function whyUnlike({ now, old }: Pair): string | null {
+function whyUnlike({ now, old }: Candidate): string | null {
   if (old === undefined) return "the baseline has no run with this scenario and seed";
   // A stack is named after its folder, which differs between checkouts.
   const { bed, system } = now.verdict;
@@ -87,20 +87,23 @@ function whyUnlike({ now, old }: Pair): string | null {
   return hasPassed(now) ? null : "it did not pass";
 }
 
-function changeOf(scenario: string, pairs: readonly Pair[]): Change {
+function changeOf(
+  scenario: string,
+  pairs: readonly Candidate[],
+  rounds: Confirmed["repeats"],
+): Change {
   const [notCompared] = pairs.flatMap((pair) => whyUnlike(pair) ?? []);
-  const shown = ({ verdict }: RunEntry): Change["after"][number] => {
-    const { downtimeMs, redundancyMs, peakBlocks } = figuresOf(verdict);
-    // JSON has no infinity.
-    return {
-      downtimeMs: Number.isFinite(downtimeMs) ? downtimeMs : null,
-      redundancyMs,
-      peakBlocks,
-    };
-  };
+  const shown = ({ verdict }: RunEntry): TrackedFigures => trackedOf(figuresOf(verdict));
+  const repeats = rounds.map((round) => round.map(({ now }) => shown(now)));
   const before = pairs.flatMap(({ old }) => (old === undefined ? [] : shown(old)));
   const after = pairs.map(({ now }) => shown(now));
-  return { scenario, before, after, ...(notCompared !== undefined && { notCompared }) };
+  return {
+    scenario,
+    before,
+    after,
+    ...(repeats.length > 0 && { repeats }),
+    ...(notCompared !== undefined && { notCompared }),
+  };
 }
 
 /**
@@ -118,63 +121,67 @@ function hasPassed({ verdict }: RunEntry): boolean {
   return verdict.verdict === "pass";
 }
 
-/** The seed picks the active site and the length of each fault, so only equal seeds compare. */
-function pairKey({ verdict }: RunEntry): string {
-  return `${verdict.scenario} ${verdict.seed}`;
+/**
+ * A scenario's seed picks the active site and the length of each fault, so only equal seeds
+ * compare. A suite's code decides those, and its seed is random by default.
+ */
+function pairKey(run: RunEntry): string {
+  const { replay, seed } = run.verdict;
+  return replay === SUITE_REPLAY ? labelOf(run) : `${labelOf(run)} ${seed}`;
+}
+
+/** Whether both are the same cluster of the same test in a suite. */
+export function isSameTest(one: RunEntry, other: RunEntry): boolean {
+  if (one.test === undefined || one.verdict.scenario !== other.verdict.scenario) return false;
+  return isDeepStrictEqual(one.test, other.test);
+}
+
+interface Confirmed {
+  readonly regression: Omit<Regression, "scenario"> | null;
+  readonly repeats: readonly (readonly Pair[])[];
 }
 
 async function confirmedIncreases(
-  before: Earlier,
-  now: readonly RunEntry[],
+  pairs: readonly Pair[],
   rerun: Rerun | undefined,
-): Promise<{ readonly reasons: readonly string[]; readonly isUnconfirmed?: boolean }> {
-  let suspects = METRICS.filter((metric) => increase(metric, before, now) !== null);
-  const reasons = (): string[] => suspects.flatMap((metric) => increase(metric, before, now) ?? []);
-  if (rerun === undefined || isSimulated(now[0]?.verdict.bed)) return { reasons: reasons() };
-  for (let round = 0; round < CONFIRMATIONS && suspects.length > 0; round += 1) {
-    const again = await rerun(now);
-    const failed = again.find((run) => !hasPassed(run));
+): Promise<Confirmed> {
+  let suspects = METRICS.flatMap((metric) => increaseOf(metric, pairs) ?? []);
+  const repeats: (readonly Pair[])[] = [];
+  const found = (verdict: Regression["verdict"], ...remarks: readonly string[]): Confirmed => {
+    const why = [...suspects.map((suspect) => suspect.why), ...remarks].join("; ");
+    return { regression: suspects.length === 0 ? null : { verdict, why }, repeats };
+  };
+  const isExact = ({ now, old }: Pair): boolean =>
+    isSimulated(now.verdict.bed) && now.verdict.seed === old.verdict.seed;
+  if (pairs.every(isExact)) return found("fail");
+  while (rerun !== undefined && repeats.length < CONFIRMATIONS && suspects.length > 0) {
+    const runs = await rerun(
+      pairs.map(({ now }) => now),
+      repeats.length,
+    );
+    const again = pairsOfRepeat(pairs, runs);
+    if (again.length > 0) repeats.push(again);
+    const failed = runs.find((run) => !hasPassed(run));
     if (failed !== undefined) {
       // An `unknown` or `broken` repeat says nothing about the system.
-      const isUnconfirmed = !again.some(({ verdict }) => verdict.verdict === "fail");
-      return { reasons: [...reasons(), `a repeat did not pass: ${failed.record}`], isUnconfirmed };
+      const hasFailed = runs.some(({ verdict }) => verdict.verdict === "fail");
+      return found(hasFailed ? "fail" : "unknown", `a repeat did not pass: ${failed.record}`);
     }
-    if (again.length < now.length) {
-      const unfinished = "the repeats that confirm it did not finish";
-      return { reasons: [...reasons(), unfinished], isUnconfirmed: true };
-    }
-    suspects = suspects.filter((metric) => increase(metric, before, again) !== null);
+    if (again.length < pairs.length)
+      return found("unknown", "the repeats that confirm it did not finish");
+    suspects = suspects.filter(({ metric }) => increaseOf(metric, again) !== null);
   }
-  return { reasons: reasons() };
+  const remarks = repeats.length === 0 ? [] : ["both repeats were slower too"];
+  const doubts = suspects.flatMap(
+    (suspect) => doubtAbout(suspect, [pairs, ...repeats].flat()) ?? [],
+  );
+  if (doubts.length < suspects.length) return found("fail", ...remarks);
+  return found("unknown", ...remarks, ...new Set(doubts));
 }
 
-/** Describes the median increase over pairs of runs; null if it is within the noise. */
-function increase(metric: Metric, before: Earlier, now: readonly RunEntry[]): string | null {
-  const { name, figure } = metric;
-  const pairs = now.flatMap((run) => {
-    const old = before.get(pairKey(run));
-    const from = old === undefined ? null : figuresOf(old.verdict)[figure];
-    return from !== null && Number.isFinite(from)
-      ? { from, to: figuresOf(run.verdict)[figure] }
-      : [];
+function pairsOfRepeat(pairs: readonly Pair[], runs: readonly RunEntry[]): readonly Pair[] {
+  return pairs.flatMap(({ now: first, old }) => {
+    const now = runs.find((run) => isSameTest(run, first) || pairKey(run) === pairKey(first));
+    return now === undefined ? [] : { now, old };
   });
-  if (pairs.length === 0) return null;
-  const base = median(pairs.map(({ from }) => from));
-  const rises = pairs.flatMap(({ from, to }) =>
-    to !== null && Number.isFinite(to) ? to - from : [],
-  );
-  if (rises.length <= pairs.length / 2) {
-    return `${name} was ${formatMs(base)} and now has no measured end`;
-  }
-  const error = (MAD_TO_SIGMA * medianAbsoluteDeviation(rises)) / Math.sqrt(rises.length);
-  // At a low rate, each end of an outage is only known to within the time between two requests.
-  const rates = now.flatMap(({ verdict }) => (figure === "downtimeMs" ? (verdict.rate ?? []) : []));
-  const spacingMs = 1_000 / Math.min(...rates);
-  const allowed = Math.max(allowedRise(metric, base), 2 * spacingMs);
-  const rise = median(rises);
-  // If every run exceeds the limit, that is a regression however much the runs vary.
-  const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);
-  if (rise <= allowed || !isClear) return null;
-  const change = `from ${formatMs(base)} to ${formatMs(base + rise)}`;
-  return `${name} rose ${change} (limit ${formatMs(base + allowed)})`;
 }

@@ -2,6 +2,7 @@
  * Writes the small summary of `--reporter history`, and reads a build from it or from a whole
  * `summary.json` of any release.
  */
+
 import * as v from "valibot";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { startedAtOf } from "../../../harness/record/run-folder.ts";
@@ -9,6 +10,7 @@ import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { verdictSchema } from "../../../harness/record/verdict-file.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { type Build, pointOf } from "../../../reports/history/builds.ts";
+import { TRACKED } from "../../../reports/model/tracked.ts";
 import { hashOf } from "./summary-file.ts";
 
 export interface StoredBuild extends Build {
@@ -48,8 +50,14 @@ const pointSchema = v.object({
   resolutionMs: figure,
   redundancyMs: figure,
   peakBlocks: figure,
+  ownGapMs: v.exactOptional(figure),
+  endless: v.exactOptional(v.array(v.picklist(TRACKED))),
 });
-const entrySchema = v.object({ record: v.string(), verdict: verdictSchema });
+const entrySchema = v.object({
+  record: v.string(),
+  label: v.exactOptional(v.string()),
+  verdict: verdictSchema,
+});
 const smallSchema = v.object({ ...head, points: v.array(pointSchema) });
 const regressionSchema = v.object({
   scenario: v.string(),

@@ -5,7 +5,12 @@ import { dirname, relative, resolve } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { casesOf, isTrouble, summarizeResults } from "../../../reports/ci/cases.ts";
+import {
+  casesOf,
+  failuresWithoutRun,
+  isTrouble,
+  summarizeResults,
+} from "../../../reports/ci/cases.ts";
 import { renderCsv } from "../../../reports/ci/csv.ts";
 import { renderJunit } from "../../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../../reports/ci/markdown.ts";
@@ -146,12 +151,13 @@ async function renderHtml(summary: RunSummary): Promise<string> {
     ...(command === "run" && summary.campaign === null
       ? []
       : [`faultline ${command}: ${headline(summary)}.`]),
-    ...casesOf(summary)
+    ...casesOf({ ...summary, tests: [] })
       .filter((test) => isTrouble(test) && test.run === undefined && test.name !== "regression")
       .map(({ group, name, why }) => `${group}, ${name}: ${why.join(" ")}`),
   ];
   const regressions = summary.baseline?.regressions ?? [];
-  return renderReport(runs, { verdict, skipped, notes, summary, regressions });
+  const failedTests = failuresWithoutRun(summary);
+  return renderReport(runs, { verdict, skipped, notes, summary, regressions, failedTests });
 }
 
 function whyUnwritable(path: string): string | null {

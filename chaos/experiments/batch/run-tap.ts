@@ -14,6 +14,8 @@ import { managerAt } from "../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { TestCase } from "../../../reports/ci/summary.ts";
 import { OUT_VARIABLE } from "../../run/suite/options.ts";
+import { readTestLog, type StartedCluster, TEST_LOG_VARIABLE } from "../../run/suite/test-log.ts";
+import { kindOf } from "./select.ts";
 import type { Place } from "./types.ts";
 
 export interface TapRun {
@@ -22,15 +24,16 @@ export interface TapRun {
   readonly tests: readonly TestCase[];
   /** The run folders that the files created. */
   readonly fresh: readonly string[];
+  readonly started: readonly StartedCluster[];
 }
 
 export async function runTap(
   tap: string,
   files: readonly string[],
-  options: { readonly out: string; readonly isRaw: boolean },
+  options: { readonly out: string; readonly isRaw: boolean; readonly isQuiet?: boolean },
   place: Place,
 ): Promise<TapRun> {
-  const { isRaw } = options;
+  const { isRaw, isQuiet = false } = options;
   const out = resolve(place.cwd, options.out);
   const runs = join(out, "runs");
   const before = new Set(runsIn(runs));
@@ -38,24 +41,29 @@ export async function runTap(
   // Raw TAP is read from stdout: with --output-file, tap 21 prints every line of it twice.
   const scratch = mkdtempSync(join(tmpdir(), "faultline-tap-"));
   const raw = join(scratch, "raw.tap");
+  const log = join(scratch, "clusters.ndjson");
+  const variables = { [OUT_VARIABLE]: out, [TEST_LOG_VARIABLE]: log };
+  const shown = isRaw ? (["inherit", "pipe"] as const) : "inherit";
   const output = isRaw ? "--reporter=tap" : `--output-file=${raw}`;
   const args = [tap, "--disable-coverage", output, ...files];
   const result = await execa(process.execPath, args, {
     cwd: place.cwd,
-    env: { ...env, ...loaderFor(files, place.cwd), [OUT_VARIABLE]: out },
+    // Clusters that run at once would distort each other's times.
+    env: { TAP_JOBS: "1", ...env, ...loaderFor(files, place.cwd), ...variables },
     extendEnv: false,
-    stdio: ["inherit", isRaw ? ["inherit", "pipe"] : "inherit", "inherit"],
+    stdio: ["inherit", isQuiet ? "pipe" : shown, "inherit"],
     reject: false,
     cancelSignal: place.signal,
     forceKillAfterDelay: 5_000,
   });
   const text = existsSync(raw) ? readFileSync(raw, "utf8") : (result.stdout ?? "");
+  const started = readTestLog(log);
   rmSync(scratch, { recursive: true, force: true });
   const tests = casesFromTap(`${text}\n`);
   const fresh = runsIn(runs)
     .filter((name) => !before.has(name))
     .map((name) => join(runs, name));
-  return { exitCode: result.exitCode, tests, fresh };
+  return { exitCode: result.exitCode, tests, fresh, started };
 }
 
 /**
@@ -73,10 +81,17 @@ function loaderFor(files: readonly string[], cwd: string): { readonly NODE_OPTIO
   };
   const isCommonJs = field("./package.json", "type") !== "module";
   const isNative = Number.parseInt(field("typescript/package.json", "version"), 10) >= 7;
-  if (!isNative && !(isCommonJs && files.some((file) => file.endsWith(".ts")))) return {};
+  if (!isNative && !(isCommonJs && files.some((file) => hasTypeScript(resolve(cwd, file)))))
+    return {};
   const hooks = JSON.stringify(new URL("./tap-loader.js", import.meta.url).href);
   const code = `import { register } from "node:module"; register(${hooks});`;
   return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(code)}` };
+}
+
+function hasTypeScript(path: string): boolean {
+  const isFolder = kindOf(path) === "folder";
+  const files = isFolder ? readdirSync(path, { recursive: true, encoding: "utf8" }) : [path];
+  return files.some((file) => file.endsWith(".ts"));
 }
 
 /** @throws UsageError if tap is not installed */

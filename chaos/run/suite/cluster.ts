@@ -107,7 +107,7 @@ function clusterOf(
     },
     audit: () => checkDisks(rig),
     recover: (converge = "redundant") => recover(session, converge),
-    recordCalls: async (figures) => rig.report("own-calls", { figures }),
+    recordCalls: async (figures, periods) => rig.report("own-calls", { figures, periods }),
     async finish(converge = "redundant") {
       await recover(session, converge);
       return { ...(await session.judge(converge)), folder: session.record.folder };

@@ -1,7 +1,7 @@
 /** The types of the `Cluster` that `startCluster` returns to a user's test suite. */
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { OwnCalls } from "../../../harness/record/own-calls.ts";
+import type { CallPeriod, OwnCalls } from "../../../harness/record/own-calls.ts";
 import type {
   CheckResult,
   Micros,
@@ -50,6 +50,12 @@ export type FaultStep<Fault extends string = never> =
   | HandFault
   | ([Fault] extends [never] ? never : CustomStep<Fault>);
 
+/** The second argument of `measure`. */
+export interface MeasureOptions<Result> {
+  /** Whether a result counts as a success. It replaces the rule for a `Response`. */
+  readonly isSuccess?: (result: Result) => boolean | Promise<boolean>;
+}
+
 /** Every call but `measure` is awaited before the next one: there is one flow of control. */
 export interface Cluster<Fault extends string = never> {
   /** Folder of the record. */
@@ -76,9 +82,13 @@ export interface Cluster<Fault extends string = never> {
   /**
    * Makes one call of your own client, and returns its result or throws its error. Any number may
    * run at once. Their longest gap, errors and latency go into the verdict, and gates apply to them.
+   * A `Response` with status 500 or above counts as failed, and is still returned.
    * @throws HarnessError BAD_SCENARIO in bed `sim`, which no real client can reach
    */
-  measure<Result>(call: () => Result): Promise<Awaited<Result>>;
+  measure<Result>(
+    call: () => Result,
+    options?: MeasureOptions<Awaited<Result>>,
+  ): Promise<Awaited<Result>>;
   /** Lets the cluster run. Unit: milliseconds. */
   run(ms: number | string): Promise<void>;
   /**
@@ -127,7 +137,7 @@ export interface PairCluster<Fault extends string = never> extends Cluster<Fault
 export interface ClusterDriver extends Omit<Cluster, "measure" | typeof Symbol.asyncDispose> {
   /** The first part of `finish`, after which nothing is measured. */
   readonly recover: (converge?: "redundant" | "served") => Promise<void>;
-  readonly recordCalls: (figures: OwnCalls) => Promise<void>;
+  readonly recordCalls: (figures: OwnCalls, periods: readonly CallPeriod[]) => Promise<void>;
   /** Starts the probe, unless a load runs already. */
   readonly ensureProbe: () => Promise<void>;
 }

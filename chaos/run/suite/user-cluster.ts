@@ -2,16 +2,21 @@
  * The part of a `Cluster` that is the same in every bed and lives in the user's process: its end by
  * `await using` or with the process, and the probe for a suite that brings its own client.
  */
+
+import * as v from "valibot";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { Background } from "./background.ts";
 import { CallLog } from "./call-log.ts";
 import type { Cluster, ClusterDriver } from "./contract.ts";
+import { logCluster, runningTest } from "./test-log.ts";
 
 type Scope = Pick<Background, "run" | "end">;
 
 /** A simulated cluster has no handle that keeps a process alive. */
 const FOREGROUND: Scope = { run: (act) => act(), end: () => undefined };
+
+const MEASURE_OPTIONS = v.optional(v.strictObject({ isSuccess: v.optional(v.function()) }));
 
 const unclosed = new Set<Cluster>();
 
@@ -26,12 +31,15 @@ function closeForgotten(): void {
 export async function userCluster(
   bed: string | undefined,
   open: () => Promise<ClusterDriver>,
+  env: NodeJS.ProcessEnv = {},
 ): Promise<Cluster> {
   const scope = isSimulated(bed) ? FOREGROUND : new Background();
+  const test = runningTest();
   try {
     const cluster = clusterOver(await scope.run(open), scope);
     if (unclosed.size === 0) process.on("beforeExit", closeForgotten);
     unclosed.add(cluster);
+    logCluster({ ...test, folder: cluster.folder }, env);
     return cluster;
   } catch (error: unknown) {
     scope.end();
@@ -39,9 +47,13 @@ export async function userCluster(
   }
 }
 
-function requireMeasurable(call: unknown, scope: Scope): void {
+function requireMeasurable(call: unknown, options: unknown, scope: Scope): void {
   if (typeof call !== "function")
     throw new TypeError("measure() takes a function, as in measure(() => client.get(key))");
+  if (!v.is(MEASURE_OPTIONS, options))
+    throw new TypeError(
+      "measure() has one option, as in measure(call, { isSuccess: (reply) => reply.ok })",
+    );
   if (scope !== FOREGROUND) return;
   const message = "measure() needs real time, which bed sim does not have";
   throw new HarnessError("BAD_SCENARIO", message, { hint: 'Use bed "local".' });
@@ -78,10 +90,10 @@ function clusterOver(whole: ClusterDriver, scope: Scope): Cluster {
       })),
     load: (name) => scope.run(() => driver.load(name)),
     // Outside the scope, because the client's sockets are the user's.
-    measure(call) {
-      requireMeasurable(call, scope);
+    measure(call, options) {
+      requireMeasurable(call, options, scope);
       hasOwnClient = true;
-      return calls.measure(call);
+      return calls.measure(call, options);
     },
     run: (ms) => scope.run(() => driver.run(ms)),
     waitFor: (what, within) => scope.run(() => driver.waitFor(what, within)),

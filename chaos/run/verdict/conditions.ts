@@ -2,11 +2,14 @@
  * Reduces a plan to the conditions of its series (reports/model/series.ts). They are the same for
  * every seed and in every checkout, and they appear in job summaries, so they hold no secret.
  */
+
 import { createHash } from "node:crypto";
 import * as v from "valibot";
 import { usesRealSites } from "../../../harness/record/beds.ts";
 import { cellOf } from "../../../harness/record/cells.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import type { RunEvent } from "../../../harness/record/types.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { topologySchema, withGuestDefaults } from "../../plan/topology.ts";
@@ -22,7 +25,10 @@ const NO_CONDITIONS: readonly string[] = ["seed", "level", "preferred", "bootDel
 /** Between the user's own sites these are measured, so they differ in every run. */
 const MEASURED = { linkDelayMs: undefined, quorumRtt: undefined, assumedRtt: undefined } as const;
 
-export function conditionsOf(plan: Plan): Readonly<Record<string, string>> {
+export function conditionsOf(
+  plan: Plan,
+  events: readonly RunEvent[] = [],
+): Readonly<Record<string, string>> {
   const { bed, topology, workload, swarm } = plan;
   // The steps of a table's cell follow the compose file, and a longer stop there is a regression.
   const stepsDigest = cellOf(plan) === null ? plan.stepsDigest : undefined;
@@ -30,6 +36,8 @@ export function conditionsOf(plan: Plan): Readonly<Record<string, string>> {
   const fields = {
     system,
     guest,
+    // The machine decides this, and an emulated VM boots many times slower.
+    accelerator: eventsNamed(events, "guest").find(({ mount }) => mount === "kvm")?.mount,
     workload: workload.name,
     steps: stepsDigest && `#${stepsDigest}`,
     ...optionsOf("option", topology.options),

@@ -6,9 +6,9 @@
 import type { Gap } from "../../../harness/check/recovery/gaps.ts";
 import type { Concern } from "../../../harness/record/excuse.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
-import { disturbancesIn, lateJobIn } from "./disturbances.ts";
+import { type Disturbance, disturbancesIn, lateJobIn } from "./disturbances.ts";
 import type { Evidence } from "./evidence.ts";
-import { type Measured, type Miss, missesOf } from "./misses.ts";
+import { type Measured, type Miss, type MissedLimit, missesOf } from "./misses.ts";
 
 /** @param concern what its failure concerns (harness/check/concerns.ts) */
 export function excused<Result extends CheckResult | GateResult>(
@@ -19,14 +19,23 @@ export function excused<Result extends CheckResult | GateResult>(
   if (result.verdict !== "fail") return result;
   // That check only sums up the gates, each of which has been here.
   if ("name" in result && result.name === "gates") return result;
-  const cause = disturbancesIn(evidence).find(
+  const cause = excuseFor(result, concern, evidence);
+  if (cause === undefined) return withLateJob(result, evidence);
+  const why = `${result.why}; ${cause.why}`;
+  return { ...result, verdict: "unknown", excuse: cause.excuse, why };
+}
+
+/** The disturbance that accounts for a failure, if there is one. */
+export function excuseFor(
+  result: CheckResult | MissedLimit,
+  concern: Concern,
+  evidence: Measured,
+): Disturbance | undefined {
+  return disturbancesIn(evidence).find(
     ({ explains, spans }) =>
       explains.some((explained) => explained === concern) &&
       missesOf(result, concern, evidence).every((miss) => accountsFor(spans, miss)),
   );
-  if (cause === undefined) return withLateJob(result, evidence);
-  const why = `${result.why}; ${cause.why}`;
-  return { ...result, verdict: "unknown", excuse: cause.excuse, why };
 }
 
 /** Writes that the stack's own job has deleted are lost all the same, but the user must know of it. */

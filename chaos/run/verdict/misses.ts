@@ -20,9 +20,11 @@ export interface Miss extends Gap {
   readonly excessUs: Micros;
 }
 
+export type MissedLimit = Pick<GateResult, "gate" | "value" | "limit">;
+
 /** Never empty. */
 export function missesOf(
-  result: CheckResult | GateResult,
+  result: CheckResult | MissedLimit,
   concern: Concern,
   run: Measured,
 ): readonly Miss[] {
@@ -54,10 +56,7 @@ export function missesOf(
   ];
 }
 
-function missesOfGate(
-  { gate, value, limit }: Pick<GateResult, "gate" | "value" | "limit">,
-  run: Measured,
-): readonly Miss[] {
+function missesOfGate({ gate, value, limit }: MissedLimit, run: Measured): readonly Miss[] {
   if (value === null) return [mostOf(finalWait(run))];
   const phase = faultPhase(run);
   if (gate === "minAvailability")

@@ -2,15 +2,18 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import { truncationCheck } from "../../../harness/check/history/check-history.ts";
 import { checkFileSize } from "../../../harness/check/history/size-limit.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
+import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { isFields } from "../../../harness/record/parse.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
-import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
-import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
+import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
+import { checkSchema } from "../../../harness/record/verdict-file.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
@@ -18,7 +21,10 @@ import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { rateOf } from "../../plan/rate.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
+import { excuseFor } from "./excuses.ts";
+import { factsOf } from "./facts.ts";
 import { judge } from "./judge.ts";
+import type { MissedLimit } from "./misses.ts";
 import { identityOf } from "./system.ts";
 import { judgeUnfinished } from "./unfinished.ts";
 
@@ -45,8 +51,8 @@ export function recheckRun(path: string, given: string): Recheck {
     truncationCheck(RUN_FILES.history, history.truncated) ??
     truncationCheck(RUN_FILES.events, events.truncated);
   const kept = (name: string): string => textOf(stored.document?.[name] ?? "unknown");
-  const document = {
-    ...identityOf(plan),
+  const recomputed = {
+    ...identityOf(plan, events.lines),
     proxy: kept("proxy"),
     commit: kept("commit"),
     replay: kept("replay"),
@@ -56,12 +62,46 @@ export function recheckRun(path: string, given: string): Recheck {
     checks: cut === null ? judged.checks : [...judged.checks, cut],
     broken: stored.broken,
   };
+  const document = withAssertions(recomputed, assertionsIn(stored));
   const differences = stored.document === null ? null : differencesOf(stored.document, document);
   return {
     ...document,
     stored: differences === null ? null : { isSame: differences.length === 0, differences },
     truncated: cut?.why ?? null,
   };
+}
+
+/** What excuses a stored run for a time above a limit. A record that cannot be read excuses nothing. */
+export function excuseInRecord(folder: string, missed: MissedLimit): string | undefined {
+  try {
+    const plan = planIn(join(folder, RUN_FILES.plan), folder);
+    const history = readHistory(join(folder, RUN_FILES.history));
+    const events = readEvents(join(folder, RUN_FILES.events));
+    return excuseFor(missed, "time", factsOf(evidenceOf(plan, history.lines, events.lines)))?.why;
+  } catch (error: unknown) {
+    if (error instanceof HarnessError) return undefined;
+    throw error;
+  }
+}
+
+/** Adds the result of a suite's own assertions, if it is known. */
+export function withAssertions(
+  run: VerdictDocument,
+  check: CheckResult | undefined,
+): VerdictDocument {
+  if (check === undefined) return run;
+  const checks = [...run.checks, check];
+  if (check.verdict === "pass") return { ...run, checks };
+  const { tested: _onlyIfPassed, ...rest } = run;
+  return { ...rest, checks, verdict: worstVerdict([run.verdict, check.verdict]) };
+}
+
+/** They are kept as stored, since only the suite could repeat them. */
+function assertionsIn({ document }: Stored): CheckResult | undefined {
+  const checks = document?.["checks"];
+  if (document?.["replay"] !== SUITE_REPLAY || !v.is(v.array(checkSchema), checks))
+    return undefined;
+  return checks.findLast(({ name }) => name === ASSERTIONS_CHECK);
 }
 
 /** A run ends with its read-back, which follows the audit of its disks if it has any. */

@@ -18,11 +18,11 @@ type Identity = Pick<
   "schema" | "scenario" | "seed" | "bed" | "level" | "system" | "conditions"
 >;
 
-export function identityOf(plan: Plan): Identity {
+export function identityOf(plan: Plan, events: Evidence["events"] = []): Identity {
   const { schema, scenario, seed, bed, topology } = plan;
   const { name, level = plan.level } = systemOf(topology);
   const system = topology.system === undefined ? {} : { system: { name } };
-  return { schema, scenario, seed, bed, level, conditions: conditionsOf(plan), ...system };
+  return { schema, scenario, seed, bed, level, conditions: conditionsOf(plan, events), ...system };
 }
 
 /**

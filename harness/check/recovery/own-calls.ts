@@ -2,7 +2,7 @@
  * Computes the figures of a suite's own calls. Unlike the probe, they follow no timetable, so a time
  * in which the client wanted nothing is no gap.
  */
-import type { OwnCalls } from "../../record/own-calls.ts";
+import type { CallPeriod, OwnCalls } from "../../record/own-calls.ts";
 import type { RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt } from "../events.ts";
 import { commonestFirst, percentile, summarize } from "../stats.ts";
@@ -17,6 +17,8 @@ export interface TimedCall extends Gap {
 }
 
 const ERRORS_MAX = 5;
+/** Bounds the number of periods, however many calls there are. */
+const SLOTS = 200;
 
 export function ownCallFigures(calls: readonly TimedCall[], events: readonly RunEvent[]): OwnCalls {
   const pauses = pausesIn(events);
@@ -86,4 +88,28 @@ function longestGap(
     pauseMs = 0;
   }
   return { atLeast, atMost: waitingSince === null ? atMost : null };
+}
+
+/** For the timeline. A time without calls has no period. */
+export function callPeriods(calls: readonly TimedCall[]): readonly CallPeriod[] {
+  const start = calls.reduce((first, { from }) => Math.min(first, from), Infinity);
+  const end = calls.reduce((last, { to }) => Math.max(last, to), start);
+  const slotUs = Math.floor((end - start) / SLOTS) + 1;
+  const slotOf = (at: number): number => Math.floor((at - start) / slotUs);
+  const states = new Array<CallPeriod["state"] | null>(SLOTS).fill(null);
+  for (const { from, to } of calls) states.fill("waiting", slotOf(from), slotOf(to) + 1);
+  for (const outcome of ["ok", "failed"] as const) {
+    for (const { from, to } of calls.filter((call) => call.end === outcome)) {
+      // A quick call that straddles two slots has not waited.
+      states.fill(outcome, slotOf(to - from < slotUs ? from : to), slotOf(to) + 1);
+    }
+  }
+  const periods: CallPeriod[] = [];
+  for (const [slot, state] of states.entries()) {
+    if (state === null) continue;
+    const from = start + slot * slotUs;
+    const continued = states[slot - 1] === state ? periods.pop() : undefined;
+    periods.push({ from: continued?.from ?? from, to: from + slotUs, state });
+  }
+  return periods;
 }

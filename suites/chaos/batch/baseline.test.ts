@@ -2,14 +2,21 @@
  * `--baseline` compares a batch of runs with the summary of an earlier one. These tests check, on
  * hand-built results, which increases in downtime count as a regression.
  */
+
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import {
   compareWithBaseline,
   type Rerun,
   rateOfBaseline,
 } from "../../../chaos/experiments/batch/baseline.ts";
+import { readBaseline } from "../../../chaos/experiments/batch/summary-file.ts";
+import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
+import { comparisonTable } from "../../../reports/ci/comparison.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
+import { commandHere } from "../cli/here.ts";
 import { entry } from "./entries.ts";
 
 type Times = readonly (number | null)[];
@@ -61,11 +68,61 @@ await t.test("a baseline from another bed compares nothing and does not pass", a
   t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
 });
 
-await t.test("a slower run on an overloaded machine is unknown", async (t) => {
-  const runs = [entry(900, { overload: "overloaded" })];
-  const baseline = await compareWithBaseline(runs, { commit: "old", runs: [entry(220)] });
-  t.match(baseline.regressions[0]?.why, /downtime rose.*overloaded/);
-  t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
+await t.test("a regression names its stage, and only a disturbance excuses it", async (t) => {
+  const cwd = t.testdir();
+  const runsWith = async (bootMs: string): Promise<readonly RunEntry[]> => {
+    const words = "run smoke/crash-level2 --bed sim --seed 1 --boot-ms".split(" ");
+    await commandHere(cwd, ...words, bootMs, "--out", bootMs);
+    const late = { bed: "local", overload: "timers fired up to 35 ms late" };
+    return readBaseline(bootMs, cwd).runs.map((run) => ({
+      ...run,
+      verdict: { ...run.verdict, ...late },
+    }));
+  };
+  const old = { commit: "old", runs: await runsWith("0") };
+  const runs = await runsWith("700");
+  const found = async () => (await compareWithBaseline(runs, old, async () => runs)).regressions[0];
+  t.match(await found(), {
+    verdict: "fail",
+    why: /stage "guest boot", from [\d.]+ ms to 7\d\d ms.*both repeats/,
+  });
+  const starved = { at: 99_000_000, source: "harness", what: "starved", why: "no CPU time" };
+  appendFileSync(join(runs[0]?.record ?? "", "events.ndjson"), `${JSON.stringify(starved)}\n`);
+  t.match(await found(), { verdict: "unknown", why: /starved: no CPU time$/ });
+});
+
+await t.test("the table shows the repeat that cleared a slow run", async (t) => {
+  const runs = [entry(1_261)];
+  const baseline = await compareWithBaseline(
+    runs,
+    { commit: "old", runs: [entry(484)] },
+    async () => [entry(457)],
+  );
+  const [, ...rows] = comparisonTable(
+    summarizeResults({ command: "run", commit: "new", runs, baseline }),
+  );
+  t.match(rows, [
+    ["pass", "a/b", "484 → 1,261 ms"],
+    ["", "repeat 1", "457 ms"],
+  ]);
+});
+
+await t.test("a suite's own calls are compared, whatever its seed", async (t) => {
+  const runOf = (seed: number, atMost: number | null): RunEntry => {
+    const latencyMs = { n: 9, p50: 2, p95: 2, p99: 2, max: 2 };
+    const counts = { ok: 9, failed: 0, unanswered: 0, errors: [], faultP99Ms: 2, availability: 1 };
+    const ownCalls = { ...counts, latencyMs, longestGapMs: { atLeast: 0, atMost } };
+    return entry(900, { seed, ownCalls, replay: SUITE_REPLAY });
+  };
+  const after = (gapMs: number | null) =>
+    compareWithBaseline([runOf(2, gapMs)], { commit: "old", runs: [runOf(1, 1_000)] });
+  t.match(await after(1_100), { compared: ["a/b"], regressions: { length: 0 } });
+  t.match((await after(3_000)).regressions, [
+    { verdict: "fail", why: "your calls rose from 1,000 ms to 3,000 ms" },
+  ]);
+  t.match((await after(null)).regressions, [
+    { verdict: "fail", why: /your calls.*no measured end/ },
+  ]);
 });
 
 await t.test("a comparison reuses the baseline's rate, and allows for its spacing", async (t) => {

@@ -49,7 +49,7 @@ await t.test("a regression is a failed row, with the user's commits", async (t) 
   );
   for (const [name, row] of [
     ["github", /\| fail \| a.{1,6}b \| 200 → 700 ms[\s\S]*aaaaaaa on main/],
-    ["html", /FAIL<\/span><\/td>.*200 → 700 ms[\s\S]*bbbbbbb on topic/],
+    ["html", /FAIL<\/span><\/a><\/td>.*200 → 700 ms[\s\S]*bbbbbbb on topic/],
     ["csv", /a\/b,regression,fail/],
     ["junit", /<failure.*downtime rose/],
     ["tap", /not ok 2 - a\/b, regression/],
@@ -123,6 +123,11 @@ await t.test("a pull request that repairs a failing base passes, and says so", a
     renderSummary(await compared(red, entry(700)), SCREEN),
     /pass +a\/b +200 → 700 ms[\s\S]*Repaired since the baseline: a\/b\.[\s\S]*PASS/,
   );
+  const threw = { group: "a.mjs", name: "whole file", status: "fail", why: [] } as const;
+  const fixed = { ...entry(200), test: { file: "a.mjs", name: "", nth: 1 } };
+  t.same((await compareWithBaseline([fixed], { commit: "", runs: [], tests: [threw] })).repaired, [
+    "a/b",
+  ]);
   const stillRed = await compared(red, red);
   t.same([stillRed.verdict, stillRed.baseline?.repaired], ["fail", undefined]);
   t.equal((await compared(red, entry(700, { scenario: "c/d" }))).verdict, "unknown");
@@ -135,9 +140,20 @@ await t.test("the page counts a regression once, and its runs as passed", async 
   const summary = summarizeResults({ command: "run", commit: "tool", runs, baseline });
   t.match(renderSummary(summary, SCREEN), "3 passed, 1 slower");
   const page = await reportOf(summary, "html", t.testdir());
-  t.ok(page.includes("3 of 3</dd><dd>1 slower"));
+  t.ok(page.includes("1 case ran slower than the baseline"));
   const [list = ""] = /<section aria-label="Runs">.*?<\/section>/s.exec(page) ?? [];
-  t.same(list.match(/(?<=class="badge )\w+/g), ["fail", "pass", "pass", "pass"]);
+  t.same(list.match(/(?<=class="badge )\w+/g), ["pass", "pass", "pass"]);
+});
+
+await t.test("a VM with KVM is not compared with an emulated one", async (t) => {
+  const runOf = (ms: number, mount: "kvm" | "tcg"): RunEntry => {
+    const guest = { at: 0, source: "harness", what: "guest", mount } as const;
+    return entry(ms, { conditions: conditionsOf(planOf({ bed: "sim" }), [guest]) });
+  };
+  t.match((await compared(runOf(200, "kvm"), runOf(700, "tcg"))).baseline?.changes, [
+    { notCompared: "accelerator kvm" },
+  ]);
+  t.equal((await compared(runOf(200, "tcg"), runOf(700, "tcg"))).verdict, "fail");
 });
 
 await t.test("conditions hold no folder and no secret", async (t) => {

@@ -30,8 +30,11 @@ await t.test("all reporters show the same results", async (t) => {
   const summary = summaryWith("lost");
   t.match(renderJunit(summary), 'tests="4" failures="1" errors="1" time="4.500">');
   t.match(renderSummary(summary, SCREEN), "FAIL  1 passed, 1 failed, 1 unknown, 1 skipped\n");
-  t.match(renderMarkdown(summary), "| unknown | a/b | 1/2 | no end | - | - |");
-  t.match(renderCsv(summary), "\r\na/b,seed 1,pass,A title,local,2,1,,200,,1,,,,,,faultline run");
+  t.match(renderMarkdown(summary), "| unknown | a/b | 1/2 | no end | not restored | - |");
+  t.match(
+    renderCsv(summary),
+    "\r\na/b,seed 1,pass,A title,local,2,1,,200,Infinity,1,,,,,,faultline run",
+  );
 });
 
 await t.test("JUnit names are unique, and only a suite counts skipped cases", async (t) => {

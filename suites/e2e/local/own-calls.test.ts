@@ -38,5 +38,8 @@ await t.test("the client's gap is in the verdict", { timeout: 120_000 }, async (
   const verdict = readVerdict(join(record, "verdict.json"));
   t.ok((verdict.gates?.[0]?.value ?? 0) > 2_000);
   t.same(recheckRun(record, record).ownCalls, result.ownCalls);
-  t.ok(renderReport([{ record, verdict }]).includes("<dt>your calls"));
+  const page = renderReport([{ record, verdict }]);
+  for (const part of ["<dt>your calls", "<title>waited for a reply", "s own checks"])
+    t.ok(page.includes(part), part);
+  t.notOk(page.includes("Healed: kill-host"), "the host stayed down");
 });

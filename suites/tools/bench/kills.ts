@@ -253,7 +253,7 @@ function rowsOf(evidence: Evidence): readonly Row[] {
     }),
     figure(
       "SIGKILL to redundancy restored, including 1.2 s powered off",
-      killed.flatMap(({ redundantMs }) => redundantMs ?? []),
+      killed.map(({ redundantMs }) => redundantMs ?? Infinity),
       {
         unit: "ms",
       },

@@ -18,6 +18,7 @@ import { clientPath } from "./client-path.ts";
 import { compose } from "./compose.ts";
 import { divergenceCost } from "./divergence-cost.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
+import { pageSize, startTime } from "./first-page.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
 import { history } from "./history.ts";
@@ -100,6 +101,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
   },
+  start: { title: "`npm start` on a built clone", measure: startTime },
+  "page-size": { title: "The page of all failover cases, `sim`", measure: pageSize },
   history: { title: "The history of many builds", measure: history },
   checker: {
     title: "The linearizability checker",
