@@ -1,6 +1,6 @@
 # A smoke test on every push, and every scenario in four shards each night.
 # A pull request is compared with its base branch.
-# To use it in your project, run `faultline init`, which adapts it.
+# For your own project, `faultline init` writes a workflow that tests your scenarios and suites.
 name: chaos
 
 on:
@@ -20,6 +20,7 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
+        with: { fetch-depth: 2 }
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
       # Go runs actionlint, and builds Toxiproxy if it cannot be downloaded.
@@ -33,12 +34,16 @@ jobs:
           path: results/history
           key: faultline-smoke-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: faultline-smoke-history-
+      # The job tests a merge commit, whose first parent can be newer than the event's base.sha.
+      - id: parent
+        if: github.event_name == 'pull_request'
+        run: echo "sha=$(git rev-parse HEAD^1)" >> "$GITHUB_OUTPUT"
       # The summary of the base commit, or else the base branch's latest. Without one, the run says so.
       - if: github.event_name == 'pull_request'
         uses: actions/cache/restore@v5
         with:
           path: results/base
-          key: faultline-smoke-base-${{ github.base_ref }}:${{ github.event.pull_request.base.sha }}
+          key: faultline-smoke-base-${{ github.base_ref }}:${{ steps.parent.outputs.sha }}
           restore-keys: "faultline-smoke-base-${{ github.base_ref }}:"
       - run: mkdir -p results/base
       - run: >-

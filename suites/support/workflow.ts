@@ -10,18 +10,23 @@ interface Step {
   readonly "working-directory"?: string;
 }
 
-/** @param name the workflow's file, without its folder */
+/**
+ * Leaves out the steps that only a pull request runs.
+ * @param name the workflow's file, without its folder
+ */
 export function scriptsOf(
   repository: string,
   name: string,
   job: string,
 ): readonly Required<Step>[] {
   const text = readFileSync(join(repository, ".github/workflows", name), "utf8");
-  const { jobs } = parse(text) as { jobs: Record<string, { steps: Step[] }> };
+  const { jobs } = parse(text) as { jobs: Record<string, { steps: (Step & { if?: string })[] }> };
   const steps = jobs[job]?.steps;
   if (steps === undefined) throw new Error(`${name} has no job ${job}`);
-  return steps.flatMap(({ run, "working-directory": folder = "." }) =>
-    run === undefined ? [] : { run, "working-directory": folder },
+  return steps.flatMap(({ run, "working-directory": folder = ".", if: condition }) =>
+    run === undefined || condition === "github.event_name == 'pull_request'"
+      ? []
+      : { run, "working-directory": folder },
   );
 }
 

@@ -20,16 +20,14 @@ const MANAGERS = [
 ] as const;
 
 for (const [name, files, install] of MANAGERS) {
-  await t.test(`every job installs with ${name}`, async (t) => {
+  await t.test(`the job installs with ${name}`, async (t) => {
     const cwd = t.testdir({ ".git": {}, ...files });
     await commandHere(cwd, "init");
-    for (const job of ["smoke", "nightly", "report"]) {
-      const scripts = scriptsOf(cwd, "chaos.yml", job)
-        .map(({ run }) => run)
-        .join("\n");
-      t.match(scripts, install);
-      t.notMatch(scripts, /npx|run build/);
-    }
+    const scripts = scriptsOf(cwd, "chaos.yml", "smoke")
+      .map(({ run }) => run)
+      .join("\n");
+    t.match(scripts, install);
+    t.notMatch(scripts, /npx|run build/);
   });
 }
 
@@ -42,10 +40,10 @@ await t.test("a monorepo's package gets its own workflow and caches at the root"
   });
   const name = "chaos-apps-a-----b.yml";
   t.match((await commandHere(cwd, "init", folder)).out, `created ../../.github/workflows/${name}`);
-  const [install, , run] = scriptsOf(cwd, name, "nightly");
+  const [install, , run] = scriptsOf(cwd, name, "smoke");
   t.match(install, { "working-directory": /^\.$/, run: `cd './${folder}'\n` });
   t.match(run, { "working-directory": folder, run: "--out ../../results" });
-  t.match(run?.run, "--baseline ../../report");
+  t.match(run?.run, "--baseline ../../results/base");
   t.notMatch(readFileSync(join(cwd, ".github/workflows", name), "utf8"), /faultline-(?!apps-a)/);
 });
 
@@ -57,4 +55,13 @@ await t.test("a project that no workflow can describe gets no files", async (t) 
     [".github", "bad/scenarios", "a\nb"].filter((path) => existsSync(join(cwd, path))),
     [],
   );
+});
+
+await t.test("all suites are compared with the merge commit's first parent", async (t) => {
+  const cwd = t.testdir({ ".git": {} });
+  await commandHere(cwd, "init");
+  const text = readFileSync(join(cwd, ".github/workflows/chaos.yml"), "utf8");
+  t.match(text, /fetch-depth: 2.*HEAD\^1.*key: [^\n]*steps\.parent\.outputs\.sha/s);
+  t.match(text, /suite \.\/suites --out results\/suite\s+\S+--baseline results\/base\/suite/);
+  t.match(text, "cp results/suite/summary.json results/base/suite/");
 });

@@ -98,9 +98,9 @@ await t.test("a report outside --out records that --out is not writable", async 
   }
 });
 
-await t.test("the workflow from init lints only itself", async (t) => {
+await t.test("the workflow from init does not test Faultline itself", async (t) => {
   const cwd = t.testdir({ project: { ".git": {} } });
   await commandHere(cwd, "init", "project");
   const workflow = readFileSync(join(cwd, "project/.github/workflows/chaos.yml"), "utf8");
-  t.match(workflow, /actionlint@\S+ \.github\/workflows\/chaos\.yml\n/);
+  t.notMatch(workflow, /actionlint|--all|kill-active/);
 });

@@ -51,14 +51,11 @@ export async function monorepoWith(
   return { repository, env };
 }
 
-/** Runs the job for a push, without the step that builds actionlint. */
+/** Runs the job for a push. */
 export function runSmokeJob(
   repository: string,
   workflow: string,
   env: NodeJS.ProcessEnv,
 ): Promise<string> {
-  const steps = scriptsOf(repository, workflow, "smoke").filter(
-    ({ run }) => !run.startsWith("go run"),
-  );
-  return runScripts(repository, steps, env);
+  return runScripts(repository, scriptsOf(repository, workflow, "smoke"), env);
 }

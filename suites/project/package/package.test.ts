@@ -171,7 +171,7 @@ for (const manager of (env["PACKAGE_MANAGERS"] ?? "pnpm@12.31.0").split(" ")) {
       const tarball = readdirSync(project).find((name) => name.endsWith(".tgz")) ?? "";
       const runner = await monorepoWith(manager, join(project, tarball), folder, env);
       const output = await runSmokeJob(runner.repository, "chaos-apps-shop.yml", runner.env);
-      t.match(output, /PASS {2}4 passed.*Records:\n {2}PASS/s);
+      t.match(output, /PASS {2}1 passed.*Records:\n {2}PASS/s);
       t.ok(readdirSync(join(runner.repository, "results")).includes("history.html"));
     },
   );

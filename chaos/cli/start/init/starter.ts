@@ -51,7 +51,7 @@ export function writeStarter(folder: string): Starter {
     [SCENARIO_FILE]: shipped("chaos/cli/start/init/templates/failover.yaml"),
     [`scenarios/${SCHEMA_FILE}`]: scenarioJsonSchema(),
     [SUITE_FILE]: shipped("chaos/cli/start/init/templates/failover.mjs"),
-    ...pairWorkflow(project, SUITE_FILE),
+    ...pairWorkflow(project),
   };
   const commands = [
     `${faultline} run ${SCENARIO_FILE} --bed sim`,

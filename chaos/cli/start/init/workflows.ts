@@ -5,12 +5,9 @@
  * Steps that read the user's files run in the project's folder. Their results go to the root of the
  * repository, where the actions for caches and artifacts look.
  */
-import { readFileSync } from "node:fs";
-import { join, relative, sep } from "node:path";
-import { AS_ROOT, NPX_FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
-import { packageRoot } from "../../../../harness/support/package-paths.ts";
+import { relative, sep } from "node:path";
+import { AS_ROOT, quoted } from "../../../../harness/support/command-line.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { invariant } from "../../../../node/core/invariant.ts";
 import type { Project } from "./project.ts";
 
 const FOLDER = ".github/workflows";
@@ -21,44 +18,112 @@ const SCRIPT = `${FIELD}  `;
 /** A workflow's text, by its path from the project's folder. */
 type Workflow = Readonly<Record<string, string>>;
 
-/** Faultline's own workflow, with the project's cache keys. */
-function ownWorkflow(project: Project): string {
-  const text = readFileSync(join(packageRoot(), FOLDER, "chaos.yml"), "utf8");
-  return text.replace(/(?<=keys?: "?)faultline/g, `faultline${suffixOf(project)}`);
+const REPORTERS = "--reporter github --reporter junit --reporter html";
+const ALWAYS = `if: \${{ !cancelled() }}`;
+const ON_PULL_REQUEST = "if: github.event_name == 'pull_request'";
+const ATTEMPT = `\${{ github.run_id }}-\${{ github.run_attempt }}`;
+
+function baselineFlag(project: Project, folder: string): string {
+  return `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}${folder}}`;
 }
 
-/** Puts the steps of that workflow which restore and save a baseline around a table's run. */
-function withBaseline(project: Project, run: string): readonly string[] {
-  const text = ownWorkflow(project).replaceAll("-smoke-base-", "-stack-base-");
-  const restore = /# The summary of the base[\s\S]*?mkdir.*/.exec(text)?.[0];
-  const save = /# What a push measured[\s\S]*?key: .*/.exec(text)?.[0];
-  invariant(restore !== undefined && save !== undefined, "chaos.yml keeps a baseline");
-  const flag = `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}results/base}`;
-  return [restore, run + SCRIPT + flag, save.replace("results/summary", "results/table/summary")];
+/**
+ * Puts the steps that restore and save the baseline around the runs.
+ * @param cache the start of the cache's keys
+ * @param folders for each run's output folder, the folder of its baseline in `results/base`
+ */
+function withBaseline(
+  cache: string,
+  folders: Readonly<Record<string, string>>,
+  runs: readonly string[],
+): readonly string[] {
+  const copies = Object.entries(folders).map(([out, base]) => `cp ${out}/summary.json ${base}/`);
+  return [
+    `# The job tests a merge commit, whose first parent can be newer than the event's base.sha.
+      - id: parent
+        ${ON_PULL_REQUEST}
+        run: echo "sha=$(git rev-parse HEAD^1)" >> "$GITHUB_OUTPUT"
+      # That commit's results, or else the base branch's latest. Without any, the run says so.
+      - ${ON_PULL_REQUEST}
+        uses: actions/cache/restore@v5
+        with:
+          path: results/base
+          key: ${cache}-base-\${{ github.base_ref }}:\${{ steps.parent.outputs.sha }}
+          restore-keys: "${cache}-base-\${{ github.base_ref }}:"
+      - run: mkdir -p ${Object.values(folders).join(" ")}`,
+    ...runs,
+    `# A branch's results are the baseline of the pull requests into it.
+      - id: base
+        if: \${{ !cancelled() && github.event_name != 'pull_request' }}
+        run: ${["|", ...copies].join(SCRIPT)}
+      - if: \${{ !cancelled() && steps.base.outcome == 'success' }}
+        uses: actions/cache/save@v5
+        with:
+          path: results/base
+          key: ${cache}-base-\${{ github.ref_name }}:\${{ github.sha }}-${ATTEMPT}`,
+  ];
 }
 
-/** Adapts Faultline's own workflow, which also runs the built-in scenarios. */
-export function pairWorkflow(project: Project, suite: string): Workflow {
+function withHistory(cache: string, runs: readonly string[]): readonly string[] {
+  return [
+    `# Small summaries of the earlier builds.
+      - uses: actions/cache/restore@v5
+        with:
+          path: results/history
+          key: ${cache}-history-${ATTEMPT}
+          restore-keys: ${cache}-history-`,
+    ...runs,
+    `- ${ALWAYS}
+        uses: actions/cache/save@v5
+        with:
+          path: results/history
+          key: ${cache}-history-${ATTEMPT}
+      # A damaged summary of an earlier build must not fail this one.
+      - ${ALWAYS}
+        continue-on-error: true
+        run: faultline report results/history --output results/history.html`,
+  ];
+}
+
+/** Runs everything in the project's `scenarios` and `suites`. */
+export function pairWorkflow(project: Project): Workflow {
   const name = `chaos${suffixOf(project)}`;
+  const cache = `faultline${suffixOf(project)}-smoke`;
   const root = wayToRoot(project);
-  const inProject = stepIn(project, project.folder);
-  const suiteStep = `${inProject} faultline suite ${suite} --out ${root}results/suite`;
-  const ownRun = (_step: string, flags: string): string => {
-    const rooted = flags.replace(/--out |history:|--baseline /g, `$&${root}`);
-    return `${inProject} >-${SCRIPT}faultline run ./scenarios${rooted}`;
-  };
-  const text = ownWorkflow(project)
-    .replace(/^# To use it in your project.*\n/m, "")
-    .replace(/(?<=name: |workflows\/)chaos/g, name)
-    // That cache needs npm's lock file at the root.
-    .replaceAll("cache: npm", "package-manager-cache: false")
-    .replaceAll(NPX_FAULTLINE, "faultline")
-    .replace(/(?<=history:results.*)$/m, () =>
-      ["", ...addingTap(project), suiteStep].join("\n      "),
-    )
-    .replace(/- run: >-\s+faultline run(.*(?:\n {10}.*)*)/g, ownRun)
-    .replaceAll("- run: npm ci", () => installStep(project));
+  const folders = { results: "results/base", "results/suite": "results/base/suite" } as const;
+  const run = (command: string, input: string, out: keyof typeof folders): string =>
+    [
+      `${stepIn(project, project.folder)} >-`,
+      `faultline ${command} ./${input} --out ${root}${out}`,
+      baselineFlag(project, folders[out]),
+      REPORTERS,
+      `--reporter history:${root}results/history/\${{ github.run_id }}-${input}.json`,
+    ].join(SCRIPT);
+  const suites = [...addingTap(project), run("suite", "suites", "results/suite")];
+  const runs = [run("run", "scenarios", "results"), ...suites.map((step) => step + FIELD + ALWAYS)];
+  const text = `# Runs your scenarios and suites. A pull request is compared with its base branch.
+# The nightly run keeps that baseline from expiring.
+${headOf(name, "17 2 * * *")}
+  smoke:
+    timeout-minutes: 30
+${jobOf(project, "smoke-report", withHistory(cache, withBaseline(cache, folders, runs)))}`;
   return { [`${root}${FOLDER}/${name}.yml`]: text };
+}
+
+function headOf(name: string, cron: string): string {
+  return `name: ${name}
+
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "${cron}"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:`;
 }
 
 /**
@@ -77,59 +142,56 @@ export function stackWorkflow(
       `${stepIn(project, project.folder)} >-`,
       command,
       flags.map(literal).map(quoted).join(" "),
-      `--out ${root}results/${out} --reporter github --reporter junit --reporter html`,
+      `--out ${root}results/${out} ${REPORTERS}`,
     ].join(SCRIPT);
   const asRoot = `${AS_ROOT}${SCRIPT}faultline run`;
-  const always = `${FIELD}if: \${{ !cancelled() }}`;
+  const quick = withBaseline(
+    `faultline${suffixOf(project)}-stack`,
+    { "results/table": "results/base" },
+    [
+      run("faultline run --columns quick", "table") +
+        SCRIPT +
+        baselineFlag(project, "results/base"),
+    ],
+  );
   const nightly = [
     "# The columns power and full need these tools, and root. sudo keeps only named variables.",
     "- run: sudo apt-get update && sudo apt-get install -y libnbd-bin e2fsprogs fuse3",
     run(asRoot, "table"),
-    ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios") + always]),
+    ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios") + FIELD + ALWAYS]),
     `- if: \${{ !cancelled() }}${FIELD}run: sudo chown -R "$(id -u)" results`,
   ];
   const text = `# The quick faults on each service on every push, and all faults each night.
 # A pull request is compared with its base branch.
-name: faultline-${name}
-
-on:
-  push:
-  pull_request:
-  schedule:
-    - cron: "47 2 * * *"
-  workflow_dispatch:
-
-permissions:
-  contents: read
-
-jobs:
+${headOf(`faultline-${name}`, "47 2 * * *")}
   quick:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     timeout-minutes: 60
-${jobOf(project, withBaseline(project, run("faultline run --columns quick", "table")))}
+${jobOf(project, "stack-report", quick)}
   nightly:
     if: github.event_name != 'push' && github.event_name != 'pull_request'
     timeout-minutes: 180
-${jobOf(project, nightly)}`;
+${jobOf(project, "stack-report", nightly)}`;
   return { [`${root}${FOLDER}/faultline-${name}.yml`]: text };
 }
 
-function jobOf(project: Project, steps: readonly string[]): string {
+function jobOf(project: Project, artifact: string, steps: readonly string[]): string {
   return `    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
+        with: { fetch-depth: 2 }
       - uses: actions/setup-node@v5
         with: { node-version: 24, package-manager-cache: false }
       ${[installStep(project), ...steps].join("\n      ")}
       - if: \${{ !cancelled() }}
         uses: actions/upload-artifact@v6
         with:
-          name: stack-report
+          name: ${artifact}
           overwrite: true
           path: |
             results
-            !results/*/runs/latest
-            !results/*/runs/*/disks
+            !results/**/runs/latest
+            !results/**/runs/*/disks
 `;
 }
 

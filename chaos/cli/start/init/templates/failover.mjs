@@ -5,7 +5,7 @@ t.setTimeout(120_000);
 
 await t.test("no acknowledged write is lost when the active host fails", async (t) => {
   // Use bed "local" for real processes behind Toxiproxy.
-  const cluster = await startCluster({ name: "failover", bed: "sim", distance: "50mi" });
+  const cluster = await startCluster({ name: "failover", bed: "sim", seed: 1, distance: "50mi" });
   t.teardown(() => cluster.close());
   await cluster.load("short");
 
