@@ -19,6 +19,21 @@ import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
 import { addSystemOptions } from "./shared/system-options.ts";
 import { addStartCommands } from "./start/start-program.ts";
 
+const INTRODUCTION = `Break a pair of hosts under load, and measure downtime, lost writes and the
+divergence of their disks. It has three uses:
+
+1. Test failover, here or in CI
+   faultline run smoke --reporter html          a crash and a partition
+   faultline run level2 level3 --reporter html  every failover case
+2. Run a local cluster, and break it by hand
+   faultline up
+3. Find how far apart two sites can be
+   faultline limits --distance 0..600mi
+
+Level 1 restarts the VM on another host, from shared storage.
+Level 2 mirrors its disk: after a failure, the standby boots the VM.
+Level 3 also mirrors its memory: the VM runs on, and clients stay connected.`;
+
 /** Runs one command line, without the program's own name. Returns the exit status. */
 export async function runProgram(
   argv: readonly string[],
@@ -48,7 +63,7 @@ export async function runProgram(
 function buildProgram(version: string, shell: Shell, end: (status: number) => void): Command {
   const program = new Command("faultline");
   program
-    .description("Break a replicated system, and measure its downtime and lost writes.")
+    .description(INTRODUCTION)
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .helpCommand(false)

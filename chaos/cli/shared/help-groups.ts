@@ -17,12 +17,15 @@ const COMMANDS: Groups = {
 const UNDER_TEST = "system env-file without option site guest level";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
-/** The flags of chaos/plan/settings.ts are not listed: `settingOptions` sets their headings. */
+/** `settingOptions` sets the heading of each flag of chaos/plan/settings.ts that is not listed. */
 const RUNS: Groups = {
-  "What to run:": "all system env-file without option site plan",
-  "Seeds:": "seed seeds runs time-limit keep-going resume require-marks",
-  "Load:": "",
+  "Common:": "bed level guest seed reporter out json verbose",
   "Gates:": "baseline",
+  "What to run:": "all system option",
+  "Load:": "",
+  "Many runs:": "seeds runs time-limit keep-going resume require-marks jobs shard queue",
+  "Your compose file (--system):": "columns env-file without site",
+  "Debugging:": "plan keep-cluster host-command",
 };
 
 const FLAGS: Readonly<Record<string, Groups>> = {

@@ -1,7 +1,7 @@
 /**
- * Redraws the pictures in docs/images, each from the command that precedes it in the README. The
- * report and the distance chart come from the simulator. The console and the table of services are
- * real, so they need an idle machine.
+ * Redraws the pictures in docs/images. The report is the page of `npm start`. Each other comes from
+ * the command that precedes it in the README. Only the distance chart is simulated, so the rest need
+ * an idle machine.
  *
  * Usage: npm run pictures [-- report limits console services] [--stored <folder>]
  *
@@ -11,6 +11,7 @@
 import { copyFileSync, cpSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { execa } from "execa";
 import type { Browser } from "playwright-core";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { launchBrowser, openFile } from "../../support/browser.ts";
@@ -53,9 +54,10 @@ async function run(cwd: string, line: string, ...more: readonly string[]): Promi
 
 const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promise<void>>> = {
   async report(cwd, browser) {
-    await run(cwd, argumentsFor("report.png"));
-    const { page } = await openFile(browser, join(cwd, REPORT), { viewport: VIEWPORT });
-    await page.screenshot({ path: `${IMAGES}/report.png` });
+    await execa("npm", ["start", "--", "--out", cwd], { stdio: "inherit" });
+    const viewport = { ...VIEWPORT, height: 600 };
+    const { page } = await openFile(browser, resolve(REPORT), { viewport });
+    await page.screenshot({ path: `${IMAGES}/report.png`, fullPage: true });
   },
   async limits(cwd) {
     await run(cwd, argumentsFor("limits.svg"));
