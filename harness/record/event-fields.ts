@@ -249,6 +249,7 @@ interface HostEvents {
     bytes: number;
     clockBehindMs: number;
   };
+  "guest-disk-wait": { isOver: boolean; waitedUs: number };
   "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {

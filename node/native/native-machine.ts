@@ -13,6 +13,7 @@ import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
+import { withDiskWaits } from "./disk-waits.ts";
 import { NO_TRAFFIC, type Program } from "./program.ts";
 import { ProgramLog } from "./program-log.ts";
 import { claimPort, untilReachable, untilReady, whyImageIsLate } from "./readiness.ts";
@@ -94,7 +95,10 @@ export class NativeMachine implements Program {
     }
     const shared = {
       ...file,
-      device: this.volume,
+      device: withDiskWaits(this.volume, (wait) => {
+        if (this.isServing && !this.#ending.signal.aborted)
+          this.#host.report("guest-disk-wait", { ...wait });
+      }),
       onOutput: (line: string) => this.#takeOutput(line),
       onExit: (how: string, hasExitStatus: boolean) => this.#takeExit(how, hasExitStatus),
     };

@@ -5,6 +5,9 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import type { Endpoint, NativeFile } from "../ports/process-file.ts";
+import type { PingDefinition } from "./ping/contract.ts";
+import { hangUp } from "./ping/conversation.ts";
+import { IMAGE_REFUSAL_MS, isBare, openPing } from "./ping/ping.ts";
 
 /** The pause between attempts adds to the measured downtime, and each attempt slows the program. */
 const PAUSE_MS = 10;
@@ -18,10 +21,13 @@ const BOOT_ATTEMPTS_OPEN = 20;
 const IMAGE_ATTEMPT_MS = 5_000;
 /** How long the program of a killed host may keep its port. */
 const RELEASE_MS = 3_000;
-/** A reply that has not matched within this many characters is wrong. */
-const REPLY_MAX = 65_536;
 
-type ReadinessProbe = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
+type ReadinessProbe = PingDefinition & Pick<NativeFile, "listen">;
+
+/** MySQL counts an abandoned login against the address that all clients share. */
+export function mayAbandon({ handshake }: PingDefinition): boolean {
+  return handshake?.protocol !== "mysql";
+}
 
 /**
  * Listens on the guest's port. Null if another process keeps it, which would be mistaken for the
@@ -57,25 +63,33 @@ export async function untilReady(
  * Attempts overlap, since a slow reply cannot be told from none. An emulator that exits resets
  * them too, so a reset counts only if the emulator still listens afterwards.
  */
-export async function untilReachable(
-  { listen, ping }: ReadinessProbe,
-  signal: AbortSignal,
-): Promise<void> {
+export async function untilReachable(probe: ReadinessProbe, signal: AbortSignal): Promise<void> {
+  const { listen } = probe;
   const open: Socket[] = [];
   const answers = new Set<string>();
   const isAnswered = (): boolean => answers.size > 0;
-  while (!signal.aborted && !isAnswered()) {
+  const dial = (): Socket => {
     const socket = connect({ host: listen.address, port: listen.port }, () => {
-      socket.write(Buffer.from(ping, "hex"));
-      for (const event of ["data", "end", "error"]) socket.on(event, () => answers.add(event));
-    }).on("error", () => undefined);
-    if (open.push(socket) > BOOT_ATTEMPTS_OPEN) open.shift()?.destroy();
+      for (const event of ["data", "end", "error"])
+        socket.on(event, () => open.includes(socket) && answers.add(event));
+    });
+    open.push(socket);
+    return socket.on("error", () => undefined);
+  };
+  const forget = (count: number): void => {
+    for (const socket of open.splice(0, count)) if (mayAbandon(probe)) socket.destroy();
+  };
+  while (!signal.aborted && !isAnswered()) {
+    // The emulator keeps repeating the SYN of an abandoned connection, which may arrive much later.
+    if (mayAbandon(probe)) dial().end();
+    else void pingOnce(probe, dial);
+    forget(open.length - BOOT_ATTEMPTS_OPEN);
     await setTimeout(BOOT_PAUSE_MS);
     if (!isAnswered() || answers.has("data")) continue;
     await setTimeout(BOOT_PAUSE_MS / 2);
     if (!(await isReady({ listen, ping: "", ready: null }))) answers.clear();
   }
-  for (const socket of open) socket.destroy();
+  forget(open.length);
 }
 
 /** Explains a VM image that missed the deadline for its start. */
@@ -85,34 +99,30 @@ export function whyImageIsLate({ name, startMs }: NativeFile, hasBooted: boolean
   return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
 }
 
-function isReady(
-  { listen, ping, ready, imageBytes }: ReadinessProbe,
-  onConnect?: () => void,
-): Promise<boolean> {
-  const wanted = ready === null ? /^/ : new RegExp(ready.source, ready.flags);
-  return new Promise((resolve) => {
-    const socket = connect({
-      host: listen.address,
-      port: listen.port,
-      timeout: imageBytes === undefined ? ATTEMPT_MS : IMAGE_ATTEMPT_MS,
-    });
-    const end = (isMatch: boolean): void => {
-      socket.destroy();
-      resolve(isMatch);
-    };
-    let reply = "";
+function isReady(probe: ReadinessProbe, onConnect?: () => void): Promise<boolean> {
+  const { listen, imageBytes } = probe;
+  const attemptMs = imageBytes === undefined ? ATTEMPT_MS : IMAGE_ATTEMPT_MS;
+  const dial = (): Socket => {
+    const socket = connect({ host: listen.address, port: listen.port }, onConnect);
+    return mayAbandon(probe) ? socket.setTimeout(attemptMs, () => socket.destroy()) : socket;
+  };
+  return isBare(probe) ? isAccepted(dial(), imageBytes !== undefined) : pingOnce(probe, dial);
+}
+
+async function pingOnce(probe: ReadinessProbe, dial: () => Socket): Promise<boolean> {
+  const session = await openPing(probe, dial, PAUSE_MS).catch(() => null);
+  session?.close?.();
+  return session !== null;
+}
+
+/** Without a switch in between, a connection that stays open has reached the guest's own port. */
+function isAccepted(socket: Socket, isImage: boolean): Promise<boolean> {
+  return new Promise<boolean>((resolve) => {
     socket.on("connect", () => {
-      onConnect?.();
-      if (ping === "" && ready === null) end(true);
-      else socket.write(Buffer.from(ping, "hex"));
+      if (isImage) void setTimeout(IMAGE_REFUSAL_MS, true).then(resolve);
+      else resolve(true);
     });
-    socket.setEncoding("latin1").on("data", (text: string) => {
-      reply += text;
-      if (reply.search(wanted) !== -1) end(true);
-      else if (reply.length > REPLY_MAX) end(false);
-      // A reply can arrive in pieces, but a wrong one may leave the connection open.
-      else socket.setTimeout(PAUSE_MS);
-    });
-    for (const event of ["error", "close", "timeout"]) socket.on(event, () => end(false));
-  });
+    socket.on("data", () => resolve(true));
+    for (const event of ["error", "end", "close"]) socket.on(event, () => resolve(false));
+  }).finally(() => hangUp(socket));
 }

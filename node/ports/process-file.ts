@@ -112,6 +112,13 @@ const native = v.object({
   ping: v.string(),
   /** A regular expression that the reply, read as Latin-1, must match. */
   ready: v.nullable(v.object({ source: v.string(), flags: v.string() })),
+  /** Replaces `ping` and `ready`, for a protocol whose ping is more than one request. */
+  handshake: v.optional(
+    v.object({
+      protocol: v.picklist(["redis", "postgres", "mysql", "tls"]),
+      user: v.optional(v.string()),
+    }),
+  ),
   /** Deadline from the boot to being ready. */
   startMs: positive,
   /** Its stdout and stderr are appended here. */

@@ -2,6 +2,7 @@
  * The public API of a native guest: an unmodified program, such as a database, that the active host
  * runs on the mirrored disk. A file given with `--guest` exports a `GuestFile`.
  */
+import type { NativeFile } from "../../../../../node/ports/process-file.ts";
 import type { Address, Client } from "../../../../workload/contract.ts";
 import type { AdapterOptions, Requirements } from "../../../adapter/adapter.ts";
 
@@ -43,6 +44,7 @@ export interface GuestFolders {
 /** With `folders`, the program is isolated: each host gives it files and a network of its own. */
 export interface HostedProgram extends NativeProgram {
   readonly folders?: GuestFolders | undefined;
+  readonly handshake?: NativeFile["handshake"];
 }
 
 /** Where the program runs. Without `data`, it must listen on `address`, which differs by host. */

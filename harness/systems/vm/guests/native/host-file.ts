@@ -39,7 +39,7 @@ export function nativeFileOf(
   host: Pick<NativeFile, "logFile" | "isolation"> & { readonly address: string; readonly env: Env },
   options: AdapterOptions,
 ): NativeFile {
-  const { name, port, ping = "", ready, startTimeoutMs = START_TIMEOUT_MS } = program;
+  const { name, port, startTimeoutMs = START_TIMEOUT_MS } = program;
   const { address, isolation } = host;
   const listen = { address, port: isolation === undefined ? port : RELAY_PORT };
   const node =
@@ -54,10 +54,21 @@ export function nativeFileOf(
     isUnprivileged: program.unprivileged === true,
     isolation,
     listen,
-    ping: Buffer.from(ping).toString("hex"),
-    ready: ready === undefined ? null : { source: ready.source, flags: ready.flags },
+    ...pingOfProgram(program),
     startMs: startTimeoutMs,
     logFile: host.logFile,
+  };
+}
+
+export function pingOfProgram({
+  ping = "",
+  ready,
+  handshake,
+}: Partial<HostedProgram>): Pick<NativeFile, "ping" | "ready" | "handshake"> {
+  return {
+    ping: Buffer.from(ping).toString("hex"),
+    ready: ready === undefined ? null : { source: ready.source, flags: ready.flags },
+    handshake,
   };
 }
 

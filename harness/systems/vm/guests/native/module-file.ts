@@ -5,7 +5,6 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { brokenModule, importUserModule, wordSchema } from "../../../../support/user-module.ts";
-import { PROTOCOLS } from "../../../external/protocols/registry.ts";
 import type { ProgramGuest } from "../guest.ts";
 import type { GuestFile, HostedProgram } from "./contract.ts";
 import { foldersOf } from "./data-folder.ts";
@@ -69,8 +68,7 @@ export async function loadNativeGuest(
   const url = urlOf(guest);
   if (url !== undefined && "problem" in url)
     throw brokenModule(path, kind, `client ${url.problem}`);
-  const isReadinessKnown =
-    url !== undefined && PROTOCOLS.has(url.scheme) && (guest.ping ?? guest.ready) === undefined;
+  const isReadinessKnown = url !== undefined && (guest.ping ?? guest.ready) === undefined;
   const asMethod = (given: GuestFile["command"]): HostedProgram["command"] =>
     typeof given === "function" ? given.bind(guest) : () => given;
   const program = {

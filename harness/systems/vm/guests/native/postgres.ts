@@ -17,13 +17,6 @@ const INSTALL = `initdb -D . -U admin --auth=reject --no-sync >/dev/null
 /** After a crash, the process id in the lock file may belong to another process. */
 const START = 'rm -f postmaster.pid; exec postgres -D . "$@"';
 
-/** A StartupMessage of protocol 3.0. The reply is an error until crash recovery has ended. */
-export function startupMessage(user = USER): Uint8Array {
-  const message = Buffer.from(`\0\0\0\0\0\x03\0\0user\0${user}\0\0`, "latin1");
-  message.writeUInt32BE(message.length);
-  return message;
-}
-
 export const postgres: ProgramGuest = {
   ...defineNative({
     name: "postgres",
@@ -47,8 +40,7 @@ export const postgres: ProgramGuest = {
         "max_wal_size=96MB",
       ].flatMap((setting) => ["-c", setting]),
     ],
-    ping: startupMessage(),
-    ready: /^R/,
+    handshake: { protocol: "postgres", user: USER },
   }),
   client: guestClientOf(protocol, { user: USER, database: "postgres" }),
   clientCommand: ({ address, port }) => `psql -h ${address} -p ${port} -U ${USER}`,

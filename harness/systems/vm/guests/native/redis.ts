@@ -22,9 +22,7 @@ export const redis: ProgramGuest = {
       ...["redis-server", "--bind", address, "--port", String(port), "--save", ""],
       ...["--appendonly", "yes", "--appendfsync", String(options["appendfsync"])],
     ],
-    // Redis refuses data commands while it loads its file.
-    ping: "EXISTS ready\r\n",
-    ready: /^:/,
+    handshake: { protocol: "redis" },
   }),
   // With `delete`, workloads keep the number of keys within what the volume holds.
   client: guestClientOf({ ...protocol, operations: [...protocol.operations, "delete"] }),

@@ -6,8 +6,7 @@ import { fileURLToPath } from "node:url";
 import { PROTOCOLS } from "../../../external/protocols/registry.ts";
 import { type ClientUrl, parseClientUrl } from "../../../stack/setup/client-url.ts";
 import type { GuestDefinition } from "../guest.ts";
-import type { NativeProgram } from "./contract.ts";
-import { startupMessage } from "./postgres.ts";
+import type { HostedProgram } from "./contract.ts";
 
 export function parseGuestUrl(
   text: string,
@@ -31,17 +30,28 @@ export function clientOfUrl(url: ClientUrl): Pick<GuestDefinition, "client" | "c
   return { client, clientCommand: (vm) => commandFor(url, vm) };
 }
 
-type Readiness = Pick<NativeProgram, "ping" | "ready">;
+type Readiness = Pick<HostedProgram, "ping" | "ready" | "handshake">;
 
-/** A port may open early, and QEMU accepts every connection itself. Only a reply counts. */
-export function readinessOf({ scheme, user = "postgres" }: ClientUrl): Readiness {
-  // Redis and PostgreSQL refuse clients while they recover. A refused login counts as ready, so
-  // that the client reports it.
-  if (scheme === "redis") return { ping: "EXISTS ready\r\n", ready: /^(?!-LOADING)./ };
-  if (scheme === "postgres") return { ping: startupMessage(user), ready: /^R|\0C(?!57P03)\w{5}\0/ };
-  // etcd replies before its first election, and has stored no members until then.
-  if (scheme === "etcd") return { ping: "GET /health HTTP/1.0\r\n\r\n", ready: /^HTTP\S+ 200/ };
-  return { ping: "GET / HTTP/1.0\r\n\r\n", ready: /^(?!HTTP\S+ 50[234])./s };
+/** The protocol's ping, which ends a boot and measures a live cluster's downtime. */
+export function readinessOf({ scheme, user }: Pick<ClientUrl, "scheme" | "user">): Readiness {
+  switch (scheme) {
+    case "redis":
+    case "postgres":
+    case "mysql":
+      return { handshake: { protocol: scheme, user } };
+    case "https":
+      return { handshake: { protocol: "tls" } };
+    case "http":
+      // GET would run the application's handler, which may count visits.
+      return { ping: "OPTIONS / HTTP/1.0\r\n\r\n", ready: /^HTTP\S+ (?!50[234])\d{3}/ };
+    case "etcd":
+      // etcd replies before its first election, and has stored no members until then.
+      return { ping: "GET /health HTTP/1.0\r\n\r\n", ready: /^HTTP\S+ 200/ };
+    case "nats":
+      return { ready: /^INFO / };
+    default:
+      return {};
+  }
 }
 
 function commandFor(
