@@ -24,6 +24,7 @@ jobs:
           - combinations
           - experiments
           - images
+          - incidents
           - limits
           - random
           - scenarios

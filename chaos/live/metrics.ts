@@ -4,10 +4,12 @@
  */
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { isReplicating, RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { isServed } from "../run/timeline/converge.ts";
+import { isServing } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, VmStatus } from "./control/control.ts";
-import { outageOf, statusOf } from "./status.ts";
+import { healthOf, outageOf, statusOf } from "./status.ts";
 
 type Sample = readonly [labelValues: readonly string[], value: number | boolean | null | undefined];
 type Reader = (status: ClusterStatus, context: LiveContext) => readonly Sample[];
@@ -43,17 +45,18 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
   host_active: {
     help: "1 if the host reports that it runs the VM.",
     labelNames: ["vm", "host"],
-    read: ({ vms = [] }) =>
-      vms.flatMap(({ vm, hosts }) =>
-        hosts.map(({ host, runs, suspended }): Sample => [[vm, host], runs && !suspended]),
-      ),
+    read: ({ vms = [], dr }) =>
+      vms.flatMap(({ vm, hosts, active }): readonly Sample[] => [
+        ...hosts.map(({ host, runs, suspended }): Sample => [[vm, host], runs && !suspended]),
+        [[vm, RECOVERY_HOST], dr && active === RECOVERY_HOST],
+      ]),
   },
   host_state: {
     help: "1 for the host's present state.",
     labelNames: ["vm", "host", "state"],
-    read: (status) =>
+    read: (status, { rig }) =>
       (status.vms?.length ? status.vms : [status]).flatMap(({ vm, hosts }) =>
-        hosts.map(
+        [...hosts, ...recoveryHostOf(status, rig)].map(
           ({ host, alive, derived }): Sample => [
             [vm, host, outageOf(host, alive, status) ?? derived ?? "starting"],
             1,
@@ -64,18 +67,19 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
   component_healthy: {
     help: "1 if the host's check of the component passes.",
     labelNames: ["vm", "host", "component"],
-    read: ({ vms = [] }) =>
-      vms.flatMap(({ vm, health = [] }) =>
-        health.flatMap(({ host, components }) =>
+    read: ({ vms = [], dr }, { rig, dataDir }) => {
+      const recovery = dr === undefined ? [] : healthOf(rig, dataDir, [RECOVERY_HOST]);
+      return vms.flatMap(({ vm, health = [] }) =>
+        [...health, ...recovery].flatMap(({ host, components }) =>
           components.map(({ name, state }): Sample => [[vm, host, name], state === "ok"]),
         ),
-      ),
+      );
+    },
   },
-  vm_serving: ofVm("1 if a host runs the VM and the probe gets replies at some site.", isServing),
+  vm_serving: ofVm("1 if clients at some site get replies.", isServing),
   vm_redundant: ofVm(
-    "1 if another host is ready to take over.", // A host that has ceded its right to continue alone is in sync, but cannot take over.
-    ({ redundant, hosts, active }) =>
-      redundant && !hosts.some(({ host, right }) => host !== active && right === "ceded"),
+    "1 if clients would be served after the loss of either host.",
+    ({ redundant }) => redundant,
   ),
   vm_level: ofVm("The protection level; 0 if unprotected.", ({ level }) => level ?? 0),
   divergence_blocks: ofVm(
@@ -87,6 +91,11 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
     "The progress of a running resync, from 0 to 1.",
     ({ resyncPercent }) => (resyncPercent === null ? null : resyncPercent / 100),
   ),
+  dr_replicating: {
+    help: "1 if one site runs the VM and the other follows its writes.",
+    labelNames: ["vm"],
+    read: ({ vm, dr }) => [[[vm], dr && isReplicating(dr)]],
+  },
   dr_lag_seconds: {
     help: "The age of the oldest write that the recovery site has not confirmed.",
     labelNames: ["vm"],
@@ -99,8 +108,13 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
   },
 };
 
-function isServing({ vm, active, clients }: VmStatus, { incidents }: LiveContext): boolean {
-  return active !== null && incidents.silentSites(vm).length < clients.length;
+/** The recovery host has no peer, so its state is its site's role. */
+function recoveryHostOf(
+  { dr }: ClusterStatus,
+  rig: LiveContext["rig"],
+): readonly Pick<VmStatus["hosts"][number], "host" | "alive" | "derived">[] {
+  if (dr === undefined) return [];
+  return [{ host: RECOVERY_HOST, alive: rig.alive(RECOVERY_HOST), derived: dr.sites.recovery }];
 }
 
 export interface Reply {
@@ -131,8 +145,7 @@ export function startMonitoring(context: LiveContext): Endpoints {
   };
   const health = async (): Promise<Reply> => {
     const { vms = [] } = statusOf(context);
-    const isOk =
-      vms.length === 0 ? isServed(context.rig) : vms.every((vm) => isServing(vm, context));
+    const isOk = vms.length === 0 ? isServed(context.rig) : vms.every(isServing);
     return {
       status: isOk ? 200 : 503,
       type: "text/plain",
@@ -150,7 +163,7 @@ function startCounters(context: LiveContext, registry: Registry): void {
   const failovers = new Counter({
     ...shared,
     name: "faultline_failovers_total",
-    help: "Times that another host took over the VM without a command.",
+    help: "Times that another host took over the VM without a command, or by force.",
   });
   const moves = new Counter({
     ...shared,

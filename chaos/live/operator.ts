@@ -47,7 +47,7 @@ function anyHost({ rig }: LiveContext): string {
 
 /** A drain that only some VMs can follow would cost them their redundancy and free no host. */
 function refusalOfDrain(target: string, { vms = [], now }: ClusterStatus): Outcome | null {
-  const stuck = vms.filter(({ active, redundant }) => active === target && !redundant);
+  const stuck = vms.filter(({ active, inSync }) => active === target && !inSync);
   if (stuck.length === 0 || vms.length === 1) return null;
   const reasons = stuck.map(
     ({ vm, level }) => `${vm} is ${level === null ? "unprotected" : "not redundant"}`,

@@ -14,10 +14,7 @@ import {
   saveDisks,
 } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
-import { kv } from "../../harness/systems/vm/guests/kv.ts";
-import { redis } from "../../harness/systems/vm/guests/native/redis.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { sqlite } from "../../harness/systems/vm/guests/sqlite.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
@@ -42,7 +39,6 @@ export interface ServiceOptions {
   readonly routeFactor?: number;
   readonly unit?: LiveContext["unit"];
   readonly guest?: LiveContext["guest"];
-  readonly failureTimeoutMs?: number | undefined;
   readonly project?: LiveContext["project"];
   readonly dataDir?: LiveContext["dataDir"];
   /** Faults that a run left active. `heal` ends them too. */
@@ -116,11 +112,6 @@ export class ClusterService implements LiveContext {
     this.incidents = new IncidentWatch({
       rig,
       status: () => stateOf(this),
-      // A user's guest may take any request for a write, and PostgreSQL's client creates a table.
-      isPingSafe:
-        options.guest !== undefined &&
-        [kv.name, sqlite.name, redis.name].includes(options.guest.name),
-      failureTimeoutMs: options.failureTimeoutMs ?? 0,
       isChanging: () => this.#pendingActs > 0,
       onError: options.onError,
     });

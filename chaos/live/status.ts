@@ -3,25 +3,30 @@
  * the running cluster. A host's `derived` is the state that it last reported.
  */
 import { vmName } from "../../harness/record/by-vm.ts";
+import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
-import type { Capacity } from "../../harness/rig/system.ts";
 import { onVm, vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { stateName } from "../../reports/trace/columns.ts";
 import { alertsOf } from "./alerts/alerts.ts";
+import { redundancyOf, withReplies } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const status = stateOf(context);
+  const reported = stateOf(context);
+  const vms = (reported.vms ?? []).map((vm) =>
+    withReplies(vm, context.incidents.silentSites(vm.vm)),
+  );
+  const status = { ...reported, vms };
   const alerts = alertsOf(status, context);
   return { ...status, alerts, incidents: context.incidents.list() };
 }
 
-/** The status without its alerts and incidents. */
+/** What the hosts report: the status without the probe's findings, alerts and incidents. */
 export function stateOf(context: LiveContext): ClusterStatus {
   return withRecoverySite(clusterStatusOf(context), context);
 }
@@ -54,7 +59,7 @@ function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterS
   const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
   const active =
     dr.active === null || isSilent(context.rig, dr.active.host) ? null : dr.active.host;
-  const away = { hosts, active, redundant: false };
+  const away = { hosts, active, inSync: false, redundant: false };
   return { ...status, dr, hosts, vms: (status.vms ?? []).map((vm) => ({ ...vm, ...away })) };
 }
 
@@ -78,7 +83,7 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     level: levelOf(vmName(0)),
     vm: rig.serviceName ?? vmName(0),
     vms: vmsOfRig(rig).map((vm) =>
-      vmStatusOf(onVm(rig, vm), { vm, level: levelOf(vm), pool, dataDir: context.dataDir }),
+      vmStatusOf(onVm(rig, vm), { vm, level: levelOf(vm), dataDir: context.dataDir }),
     ),
     proxy: rig.proxy,
     now: rig.now(),
@@ -118,11 +123,10 @@ export function runningLevelOf(rig: Rig): number | undefined {
 interface VmContext extends Pick<LiveContext, "dataDir"> {
   readonly vm: string;
   readonly level: number;
-  readonly pool: Capacity | undefined;
 }
 
 /** The status of one VM on a mirrored pair of hosts, or in a pool of hosts with shared storage. */
-function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmStatus {
+function vmStatusOf(rig: RealRig, { vm, level, dataDir }: VmContext): VmStatus {
   const hosts = currentHosts(rig);
   const active = hosts.find(({ runs, suspended }) => runs && !suspended)?.host ?? null;
   const isCopying = hosts.some(({ derived }) => derived === "resync-source");
@@ -130,19 +134,11 @@ function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmSt
     vm,
     level: rig.hosts().some(({ derived }) => derived === "unprotected") ? null : level,
     active,
-    redundant:
-      active !== null &&
-      (pool === undefined ? hosts.filter(isInSync).length >= 2 : pool.tolerates > 0),
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
-    health: healthOf(rig, dataDir),
+    ...redundancyOf({ active, hosts, health: healthOf(rig, dataDir) }, rig),
     clients: rig.clients(),
     hosts,
   };
-}
-
-/** `duplex`: either host can take over. `pre-elected`: the survivor is agreed in advance. */
-function isInSync({ derived }: HostView): boolean {
-  return derived === "duplex" || derived === "pre-elected";
 }
 
 const reportsOf = eventFold(
@@ -154,10 +150,14 @@ const reportsOf = eventFold(
 );
 
 /** A dead or silent host is left out, because its last report is stale. */
-export function healthOf(rig: Rig, dataDir?: string): readonly HostHealth[] {
+export function healthOf(
+  rig: Rig,
+  dataDir?: string,
+  hosts: readonly string[] = rig.topology.hosts,
+): readonly HostHealth[] {
   const reports = reportsOf(rig);
-  return rig.topology.hosts.flatMap((host) => {
-    const components = reports.get(`host ${host}`);
+  return hosts.flatMap((host) => {
+    const components = reports.get(host === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${host}`);
     return components === undefined || !rig.alive(host) || isSilent(rig, host)
       ? []
       : { host, components: components.map((component) => withHint(component, dataDir)) };

@@ -224,7 +224,6 @@ async function runCluster(
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       unit: /k/i.test(String(options.distance)) ? "km" : "mi",
       guest: configuredGuestOf(spec),
-      failureTimeoutMs: systemOf(spec).vms?.failureTimeoutMs(spec),
       onError,
     });
     await untilUp(service, options, host, deadline)

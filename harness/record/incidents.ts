@@ -26,7 +26,9 @@ export interface Incident {
   readonly isPartial: boolean;
   /** The longest gap between replies, at the site that fared best. Null: not measured. */
   readonly downtimeMs: number | null;
-  /** Empty without a probe. The downtime is then the time in which no host reported serving. */
+  /** The outage has not ended, or its start was not seen, so clients may have waited longer. */
+  readonly isLowerBound?: boolean;
+  /** Empty where an earlier release had no probe, and timed the hosts' reports instead. */
   readonly downtimeBySiteMs: Readonly<Record<string, number>>;
   /** How far a downtime may be from the true one. */
   readonly resolutionMs: number;
@@ -70,6 +72,7 @@ const incident = v.object({
   state: v.picklist(["open", "over", "interrupted"]),
   isPartial: v.boolean(),
   downtimeMs: figure,
+  isLowerBound: v.exactOptional(v.boolean()),
   downtimeBySiteMs: byName,
   resolutionMs: v.number(),
   outages: v.exactOptional(v.number()),

@@ -6,6 +6,7 @@
  */
 
 import type { Socket } from "node:net";
+import type { Dial, PingSession } from "../../node/native/ping/contract.ts";
 import type { HistoryLine, KeyRead, Micros } from "../record/types.ts";
 import type { Address, Clock, DialOptions, SystemSession } from "./connection.ts";
 import type { SiteName } from "./spec.ts";
@@ -23,6 +24,18 @@ export interface Client {
   readonly history?: readonly HistoryLine[];
   /** Absent where the bed has no addresses. Default: those of the first VM. */
   clients?(vm?: string): readonly ClientAddress[];
+  /** Present for VMs on real processes. */
+  ping?(): GuestPing;
+}
+
+/** Shows that a guest serves, without changing its data. */
+export interface GuestPing {
+  readonly open: (dial: Dial) => Promise<PingSession>;
+  /** The ping is a connection without a request, which a guest that serves may ignore. */
+  readonly isBare: boolean;
+  readonly isEmulated: boolean;
+  /** A wait for the disk of up to this length delays no ping, and is not reported. */
+  readonly unseenWaitMs: number;
 }
 
 /** The probe first writes as fast as the system replies, until either limit is reached. */

@@ -15,10 +15,10 @@ export function incidentTitle({ startedAt, vm, causes, state }: Incident): strin
 export function incidentFacts(incident: Incident): readonly Fact[] {
   const { peakBlocks, redundantMs, isPartial, state, outages, outagesMs = 0 } = incident;
   const bound = isPartial ? "at least " : "";
-  const facts: Fact[] = [downtimeOf(incident, bound)];
+  const facts: Fact[] = [downtimeOf(incident)];
   if (outages !== undefined) {
-    const detail =
-      outages === 0 ? "short gaps do not count" : `${bound}${whole(outagesMs)} ms in total`;
+    const total = downtimeText(incident, outagesMs, outages).value;
+    const detail = outages === 0 ? "short gaps do not count" : `${total} in total`;
     facts.push({ label: "outages", value: whole(outages), detail });
   }
   if (peakBlocks !== null) {
@@ -37,14 +37,32 @@ export function incidentFacts(incident: Incident): readonly Fact[] {
   ];
 }
 
-function downtimeOf({ downtimeMs, downtimeBySiteMs, resolutionMs }: Incident, bound: string): Fact {
+/**
+ * Words for the sum of `count` gaps. If clients may have waited longer, it is the lower end of the
+ * range, and there is no ±.
+ */
+export function downtimeText(
+  { isPartial, isLowerBound, downtimeBySiteMs, resolutionMs }: Incident,
+  gapsMs: number,
+  count = 1,
+): { readonly value: string; readonly range: readonly string[] } {
+  const hasProbe = Object.keys(downtimeBySiteMs).length > 0;
+  if (hasProbe && !isPartial && isLowerBound !== true)
+    return { value: `${whole(gapsMs)} ms`, range: [`± ${whole(resolutionMs)} ms`] };
+  const leastMs = hasProbe ? Math.max(0, gapsMs - count * resolutionMs) : gapsMs;
+  return { value: `at least ${whole(leastMs)} ms`, range: [] };
+}
+
+function downtimeOf(incident: Incident): Fact {
+  const { downtimeMs, downtimeBySiteMs, resolutionMs } = incident;
   const label = "downtime";
   if (downtimeMs === null) return { label, value: "not measured" };
+  const { value, range } = downtimeText(incident, downtimeMs);
   const sites = Object.entries(downtimeBySiteMs);
   const remarks = sites
     .filter(([, ms]) => ms > downtimeMs + 2 * resolutionMs)
     .map(([site, ms]) => `${whole(ms)} ms at site ${site}`);
-  if (sites.length === 0) remarks.push("by the hosts' reports, so clients may have waited longer");
-  const detail = [`± ${whole(resolutionMs)} ms`, ...remarks].join("; ");
-  return { label, value: `${bound}${whole(downtimeMs)} ms`, detail };
+  if (sites.length === 0) remarks.push("by the hosts' reports");
+  const detail = [...range, ...remarks].join("; ");
+  return { label, value, ...(detail !== "" && { detail }) };
 }

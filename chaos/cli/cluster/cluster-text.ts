@@ -10,10 +10,10 @@ import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
-import { stateName } from "../../../reports/trace/columns.ts";
 import { lastReportOf } from "../../live/alerts/unreachable.ts";
+import { hostStateName } from "../../live/availability.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
-import type { ClusterStatus } from "../../live/control/control.ts";
+import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
 import { outageOf } from "../../live/status.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
@@ -189,7 +189,7 @@ export function statusLines(
   const head = clip(
     `cluster ${status.name}, ${protectionLevelOf(status) === null ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
   );
-  const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
+  const hasTable = vms.length > 1 || vms.some(needsOwnRow);
   const table = hasTable ? vmTable(vms, paint) : [];
   return [
     head,
@@ -202,6 +202,12 @@ export function statusLines(
     ...status.faults.slice(-8).map((fault) => clip(faultLine(fault))),
     ...incidentLines(status.incidents ?? [], screen),
   ];
+}
+
+/** The hosts' states do not show a resync's progress, or what keeps clients from being served. */
+function needsOwnRow({ resyncPercent, active, serving, inSync, redundant }: VmStatus): boolean {
+  if (resyncPercent !== null) return true;
+  return active !== null && (serving === false || (inSync === true && !redundant));
 }
 
 /** `  #2  jam-link of b: active, heals after 3000 ms; 5 links cut, each stopped something`. */
@@ -223,8 +229,8 @@ function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {
 }
 
 /** `derived` is the state that the host last reported, such as `duplex` (redundant). */
-function stateOf({ host, alive, derived }: HostView, status: ClusterStatus): string {
-  return outageOf(host, alive, status) ?? stateName(derived ?? "starting");
+function stateOf(view: HostView, status: ClusterStatus): string {
+  return outageOf(view.host, view.alive, status) ?? hostStateName(view, status.vms?.[0]);
 }
 
 function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus): string {

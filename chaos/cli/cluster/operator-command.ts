@@ -126,7 +126,7 @@ async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Pr
     if (status === undefined) return EXIT_STATUS.fail;
     if (vmState(status) !== shown) onProgress(`${vm}: ${vmState(status)}`);
     shown = vmState(status);
-    if (status.redundant) return STATUS.done;
+    if (status.inSync ?? status.redundant) return STATUS.done;
     if (status.hosts.every(({ derived }) => derived === "unprotected")) return EXIT_STATUS.fail;
   }
   return STATUS.interrupted;

@@ -6,13 +6,15 @@
 import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
+import { isServing } from "../../live/availability.ts";
 import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
 import { outageOf } from "../../live/status.ts";
 
-export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
+export function vmState(status: VmStatus): string {
+  const { level, redundant, resyncPercent, hosts } = status;
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);
   if (reports("split-brain")) return "split brain";
-  if (active === null) return "not serving";
+  if (!isServing(status)) return "not serving";
   if (level === null) return "unprotected";
   if (redundant) return "redundant";
   if (resyncPercent !== null) return `resync ${resyncPercent} %`;
@@ -25,7 +27,7 @@ export function vmTable(vms: readonly VmStatus[], paint: Paint): readonly string
   const rows = vms.map((status) => {
     const { vm, level, active, redundant } = status;
     const [client] = status.clients;
-    const style = redundant ? "green" : active === null ? "red" : "yellow";
+    const style = redundant ? "green" : isServing(status) ? "yellow" : "red";
     const address = client === undefined ? "" : `${client.address}:${client.port}`;
     const state = paint(style, vmState(status).padEnd(18));
     return row(vm, `${level ?? "-"}`, active ?? "-", state + address);
@@ -49,10 +51,13 @@ export function poolLines(
   paint: ReturnType<typeof painter>,
 ): readonly string[] {
   const rows = pool.vms.map(({ vm, priority, memoryMiB }, index) => {
-    const { active = null, clients = [] } = vms[index] ?? {};
+    const { active = null, clients = [], serving, inSync, redundant } = vms[index] ?? {};
     const place = active === null ? paint("red", "down     ") : paint("green", `on host ${active}`);
+    const isExposed = inSync === true && redundant === false;
+    const trouble = serving === false ? "not serving" : isExposed ? "not redundant" : null;
+    const remark = active === null || trouble === null ? "" : `, ${paint("red", trouble)}`;
     const [address] = clients.map((client) => `${client.address}:${client.port}`);
-    return `  ${vm.padEnd(12)}${place}      ${priority} priority, ${memoryMiB} MiB, ${address}`;
+    return `  ${vm.padEnd(12)}${place}      ${priority} priority, ${memoryMiB} MiB, ${address}${remark}`;
   });
   const style = pool.tolerates >= pool.required ? "green" : "red";
   return [...rows, `  planner     ${paint(style, toleranceOf(pool))}`];

@@ -74,7 +74,8 @@ function silenceAlerts(
       : `${vm} does not reply to clients at site ${sites.join(" or ")}`;
   });
   const hint =
-    cure ?? "The VM may be booting, or a switch may not reach it. See `faultline logs s1`.";
+    cure ??
+    "The guest may boot, hang or wait for its disk, or a switch may not reach it. A hung application causes no failover: `faultline fault crash-guest --on active` restarts it.";
   return details.length === 0 ? [] : [{ code: "no-replies", details, hint }];
 }
 

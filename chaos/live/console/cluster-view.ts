@@ -21,6 +21,7 @@ import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, ms, whole } from "../../../reports/model/format.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { HOST_STALLED, MACHINE_BUSY } from "../alerts/recent.ts";
+import { isServing } from "../availability.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
@@ -82,7 +83,7 @@ function startOf(rig: RealRig): number {
 
 function overallState({ vms = [], alerts = [] }: ClusterStatus, hasProblem: boolean): State {
   if (vms.some(hasDiverged)) return bad("split brain");
-  if (vms.some(({ active }) => active === null)) return bad("outage");
+  if (!vms.every(isServing)) return bad("outage");
   const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
   if (isExposed || hasProblem) return degraded("degraded");
   const codes = alerts.map(({ code }) => code);
@@ -95,7 +96,7 @@ function redundancyFact({ vms = [] }: ClusterStatus): Fact {
   return {
     label: "redundant VMs",
     value: `${count} of ${vms.length}`,
-    detail: "VMs that another host is ready to take over",
+    detail: "VMs that would be served after the loss of a host",
     tone: count === vms.length ? "pass" : "unknown",
   };
 }

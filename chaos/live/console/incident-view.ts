@@ -4,8 +4,8 @@ import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import type { Incident } from "../../../harness/record/incidents.ts";
 import type { DivergencePoint } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
-import { counted, seconds, whole } from "../../../reports/model/format.ts";
-import { incidentFacts } from "../../../reports/model/incidents.ts";
+import { counted, seconds } from "../../../reports/model/format.ts";
+import { downtimeText, incidentFacts } from "../../../reports/model/incidents.ts";
 
 export function divergencePoints(
   curve: readonly CurvePoint[],
@@ -41,8 +41,7 @@ export function recordedDowntime(
 ): Pick<Fact, "value" | "detail"> | undefined {
   const downtimeMs = last?.downtimeBySiteMs[site];
   if (last === undefined || downtimeMs === undefined) return undefined;
-  return {
-    value: `${last.isPartial ? "at least " : ""}${whole(downtimeMs)} ms`,
-    detail: `longest gap between replies after ${last.causes.join(", ")}, ± ${last.resolutionMs} ms`,
-  };
+  const { value, range } = downtimeText(last, downtimeMs);
+  const what = `longest gap between replies after ${last.causes.join(", ")}`;
+  return { value, detail: [what, ...range].join(", ") };
 }

@@ -12,6 +12,7 @@ import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { stateView } from "../../../reports/model/host-states.ts";
 import { isServed } from "../../run/timeline/converge.ts";
+import { hostStateName } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
@@ -49,12 +50,11 @@ function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
     .map(({ vm }) => vm);
   const outage = outageBadge(host, alive, status);
   const isUp = alive && status.unpowered?.includes(host) !== true;
-  const views = vms.flatMap(({ hosts }) => hosts.filter((view) => view.host === host));
   const buttons = [...FAULT_BUTTONS.host, ...(pool === undefined ? FAULT_BUTTONS.disk : [])];
   return {
     id: host,
     name,
-    state: outage ?? hostState(views),
+    state: outage ?? hostState(host, vms),
     detail: "",
     vms: outage === null ? running : [],
     components: componentsOf(host, vms),
@@ -63,13 +63,18 @@ function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
 }
 
 /** A host has a state for each VM. One that needs attention is shown first. */
-function hostState(views: readonly HostView[]): State {
-  const states = views.map(({ derived }) => derived ?? "starting");
-  const settled = ["duplex", "unprotected"];
-  const label =
-    states.find((state) => !settled.includes(state)) ??
-    settled.find((candidate) => states.includes(candidate));
-  return label === undefined ? good("up") : stateView(label);
+function hostState(host: string, vms: readonly VmStatus[]): State {
+  const states = vms.flatMap((vm) =>
+    vm.hosts
+      .filter((view) => view.host === host)
+      .map((view) => ({
+        ...stateView(view.derived ?? "starting"),
+        label: hostStateName(view, vm),
+      })),
+  );
+  const settled = ["duplex", "unprotected"].map((state) => stateView(state).label);
+  const rankOf = ({ label }: State): number => settled.indexOf(label);
+  return states.toSorted((left, right) => rankOf(left) - rankOf(right))[0] ?? good("up");
 }
 
 /** Each component in the worst state that any VM reports for it. Colour is never the only sign. */

@@ -6,6 +6,7 @@
 
 import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
 import type { Action, State, VmItem } from "../../../reports/console/view.ts";
+import { isServing } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { command } from "./actions.ts";
 import { bad, busy, degraded, good, neutral } from "./states.ts";
@@ -70,15 +71,15 @@ export function isStandalone({ derived, runs }: VmStatus["hosts"][number]): bool
 }
 
 function stateOf(status: VmStatus): State {
-  const { active, level, redundant, resyncPercent } = status;
+  const { level, redundant, resyncPercent } = status;
   if (hasDiverged(status)) return bad("split brain");
-  if (active === null) return bad("not serving");
+  if (!isServing(status)) return bad("not serving");
   if (resyncPercent !== null) return busy(`resync ${resyncPercent} %`);
   if (level === null) return neutral("unprotected");
   return redundant ? good("redundant") : degraded("not redundant");
 }
 
-function pairActions({ vm, level, active, redundant }: VmStatus): readonly Action[] {
+function pairActions({ vm, level, active, inSync }: VmStatus): readonly Action[] {
   if (level === null) {
     return [2, 3].map((wanted) => ({
       label: `Protect at Level ${wanted}`,
@@ -96,7 +97,7 @@ function pairActions({ vm, level, active, redundant }: VmStatus): readonly Actio
     {
       label: "Migrate",
       title: `Migrate ${vm}`,
-      request: command(redundant ? active : null, { operator: "migrate", vm }),
+      request: command(inSync ? active : null, { operator: "migrate", vm }),
     },
     {
       label: "Unprotect",
@@ -107,12 +108,12 @@ function pairActions({ vm, level, active, redundant }: VmStatus): readonly Actio
   ];
 }
 
-function restartAction({ vm, level: current, redundant }: VmStatus): Action {
+function restartAction({ vm, level: current, inSync }: VmStatus): Action {
   const level = current === 1 ? 2 : 1;
   return {
     label: `Set Level ${level}`,
     title: `Set Level ${level} for ${vm}`,
     warning: "The whole cluster restarts. The VM keeps its data and is down for a few seconds.",
-    request: redundant ? { op: "restart-at-level", level } : null,
+    request: inSync ? { op: "restart-at-level", level } : null,
   };
 }

@@ -37,7 +37,11 @@ export interface VmStatus {
   readonly level: number | null;
   /** The host that serves the VM, if any. */
   readonly active: string | null;
-  /** Another host is ready to take over. */
+  /** Clients at some site get replies. Read it with `isServing`. */
+  readonly serving?: boolean;
+  /** Another host has the VM's data, or in a pool room for it. */
+  readonly inSync?: boolean;
+  /** Clients would be served after the loss of either host. */
   readonly redundant: boolean;
   /** Null unless a resync is running. */
   readonly resyncPercent: number | null;

@@ -2,26 +2,35 @@
 
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
-import type { Micros } from "../../../harness/record/types.ts";
+import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import type { Cause } from "./tracker.ts";
 
-const MOVES: readonly string[] = [
-  "migrate",
-  "switch-over",
-  "drain",
-  "resolve",
-  "dr-failover",
-  "dr-failback",
-];
+const SITE_MOVES: readonly string[] = ["dr-failover", "dr-failback"];
+const MOVES: readonly string[] = ["migrate", "switch-over", "drain", "resolve", ...SITE_MOVES];
+
+interface Command extends Cause {
+  readonly op: string;
+  readonly host: string;
+}
+
+/** A forced promotion follows a disaster, so it is no planned move. */
+function siteMoveAfter(event: RunEvent, move: Command): Command {
+  if (isEvent(event, "dr-role") && event.role === "active" && event.isForced)
+    return { ...move, isMove: false };
+  const isSettled =
+    isEvent(event, "operator") && event.op === move.op && event.state !== "accepted";
+  const isLost = isEvent(event, "exit") && event.process === move.host;
+  return isSettled || isLost ? { ...move, isActive: false } : move;
+}
 
 const foldOf = eventFold(
   () => ({
     exits: new Map<string, Micros>(),
     frozen: new Map<string, Micros>(),
     unreachable: new Map<string, Micros>(),
-    commands: new Map<string, Cause>(),
+    commands: new Map<string, Command>(),
   }),
   (state, event) => {
     const { at } = event;
@@ -35,11 +44,16 @@ const foldOf = eventFold(
     if (isEvent(event, "reachable")) state.unreachable.delete(event.process);
     if (isEvent(event, "operator") && event.state === "accepted")
       state.commands.set(event.vm ?? "", {
+        op: event.op,
+        host: event.source.split(" ")[1] ?? "",
         label: `${event.op} command`,
         at,
-        isActive: false,
+        // The guest serves until the other site has caught up, so the downtime may come much later.
+        isActive: SITE_MOVES.includes(event.op),
         isMove: MOVES.includes(event.op),
       });
+    for (const [vm, command] of state.commands)
+      if (SITE_MOVES.includes(command.op)) state.commands.set(vm, siteMoveAfter(event, command));
     return state;
   },
 );

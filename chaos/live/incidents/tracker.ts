@@ -9,7 +9,17 @@
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import type { StoredIncident } from "../../../harness/record/incidents.ts";
 import type { Micros } from "../../../harness/record/types.ts";
-import { type Gap, type GapTally, lengthOf, withGap } from "./gaps.ts";
+import {
+  type Gap,
+  type GapTally,
+  isOutage,
+  isSilence,
+  lengthOf,
+  SILENT_US,
+  SiteGaps,
+  type Stall,
+  withGap,
+} from "./gaps.ts";
 
 /** Something that was done to the cluster, or a process that ended. */
 export interface Cause {
@@ -35,18 +45,13 @@ export interface TrackerOptions {
   readonly now: Micros;
   /** Where replies are expected from. */
   readonly sites: readonly string[];
-  /** The period of the replies, unless `replied` gives another. */
+  /** The finest that a downtime can be known. */
   readonly resolutionMs: number;
-  /** How long replies may continue after a failure. It adds to the resolution. */
-  readonly blindMs?: number;
+  /** When the first replies are due. Default: `resolutionMs`. */
+  readonly firstReplyMs?: number;
   readonly wallTimeOf: (at: Micros) => string;
 }
 
-/** Stands for a site where there is no probe. It "replies" while a host reports that it serves. */
-export const HOST_REPORTS = "hosts";
-
-/** Without a reply for this long, the VM is down. An incident ends after as long without trouble. */
-const SILENT_US = 1_000_000;
 /** A cause is noticed after its effects, a paused container only after a second. */
 const LOOK_BACK_US = 3_000_000;
 const POINTS_MAX = 400;
@@ -58,7 +63,7 @@ interface Open {
   /** Names the incident until a cause is known. */
   readonly symptom: string;
   readonly causes: Cause[];
-  /** By site, the gaps that have ended. */
+  /** By site, the gaps that can no longer change. */
   readonly tallies: Map<string, GapTally>;
   isUnprotected: boolean;
   curve: CurvePoint[];
@@ -71,9 +76,9 @@ const keyOf = ({ label, at }: Cause): string => `${at} ${label}`;
 
 export class IncidentTracker {
   readonly #options: TrackerOptions;
-  /** By site, the gap since its last reply. */
-  readonly #waits = new Map<string, { from: Micros; periodMs: number; observations: number }>();
-  #gaps: Gap[] = [];
+  readonly #sites = new Map<string, SiteGaps>();
+  #silentSites: readonly string[] = [];
+  #excusedUntil: Micros = 0;
   #points: CurvePoint[] = [];
   #knownCauses = new Set<string>();
   #open: Open | null = null;
@@ -85,18 +90,26 @@ export class IncidentTracker {
 
   constructor(options: TrackerOptions) {
     this.#options = options;
-    for (const site of options.sites) this.replied(site, options.now);
+    const { sites, now, resolutionMs, firstReplyMs = resolutionMs } = options;
+    for (const site of sites) this.#sites.set(site, new SiteGaps(site, now, firstReplyMs));
     this.#observedAt = options.now;
     this.#unwatchedUntil = options.now;
   }
 
-  replied(site: string, at: Micros, periodMs: number = this.#options.resolutionMs): void {
-    const wait = this.#waits.get(site);
-    this.#waits.set(site, { from: at, periodMs, observations: 0 });
-    if (wait === undefined) return;
-    const gap = { ...wait, site, to: at };
-    this.#gaps.push(gap);
-    if (this.#open !== null) tally(this.#open.tallies, [gap]);
+  /** `periodMs` is that of the next `Gap`, and `lateMs` that of the one that ends. */
+  replied(site: string, at: Micros, periodMs: number, lateMs = 0): void {
+    this.#sites.get(site)?.replied(at, periodMs, lateMs);
+  }
+
+  /** Clients may have failed since before the last reply. */
+  doubtLastReply(site: string): void {
+    this.#sites.get(site)?.doubtLastReply();
+  }
+
+  /** A reply during the stall does not count. Call it before each `observe` while the stall lasts. */
+  stalled(stall: Stall): void {
+    const from = Math.max(stall.from, this.#excusedUntil);
+    if (from < stall.to) for (const site of this.#sites.values()) site.stalled({ ...stall, from });
   }
 
   isOpen(): boolean {
@@ -113,9 +126,8 @@ export class IncidentTracker {
 
   /** The harness kept the probe from its replies. That is no downtime, unless the VM was down. */
   excuse(from: Micros, to: Micros): void {
-    for (const wait of this.#waits.values()) {
-      if (from - wait.from < SILENT_US) wait.from += to - from;
-    }
+    if (this.#silentSites.length < this.#sites.size) this.#excusedUntil = to;
+    for (const site of this.#sites.values()) site.excuse(from, to);
   }
 
   /** The harness itself was stalled, and only now learns what happened meanwhile. */
@@ -123,8 +135,9 @@ export class IncidentTracker {
     this.#unwatchedUntil = until + SILENT_US;
   }
 
+  /** As of the last observation. */
   silentSites(): readonly string[] {
-    return this.#openGaps().flatMap((gap) => (lengthOf(gap) > SILENT_US ? gap.site : []));
+    return this.#silentSites;
   }
 
   /** Returns the incident that has just ended, if one has. */
@@ -137,9 +150,10 @@ export class IncidentTracker {
       this.#wasHealthy && fresh.some(({ at }) => at > (this.#open?.from ?? 0) + SILENT_US);
     const replaced = isNext ? this.#close() : null;
     this.#observedAt = now;
-    for (const wait of this.#waits.values()) wait.observations += 1;
-    const silent = this.silentSites();
-    this.#wasHealthy = isRedundant && (silent.length === 0 || silent.length < this.#waits.size);
+    for (const site of this.#sites.values()) site.observed();
+    const silent = this.#openGaps().flatMap((gap) => (isSilence(gap) ? gap.site : []));
+    this.#silentSites = silent;
+    this.#wasHealthy = isRedundant && (silent.length === 0 || silent.length < this.#sites.size);
     const isTroubled = !isRedundant || silent.length > 0;
     this.#hasStarted ||= !isTroubled;
     if (this.#open === null && (fresh.length > 0 || (isTroubled && this.#hasStarted)))
@@ -150,7 +164,7 @@ export class IncidentTracker {
       open.redundantAt = isRedundant ? (open.redundantAt ?? changeAt) : null;
       const own = open.causes.map(keyOf);
       const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
-      if (isTroubled || isCaused) open.troubledAt = now;
+      if (isTroubled || isCaused || this.#openGaps().some(isOutage)) open.troubledAt = now;
       open.isUnprotected = observation.isUnprotected === true;
     }
     this.#forgetBefore(now - LOOK_BACK_US);
@@ -162,8 +176,13 @@ export class IncidentTracker {
     if (this.#open === null) return null;
     const { from, startedAt, symptom, causes, tallies, curve, redundantAt, isUnprotected } =
       this.#open;
-    const { vm, resolutionMs, blindMs = 0 } = this.#options;
-    const sites = [...tally(new Map(tallies), this.#openGaps()).values()];
+    const { vm, resolutionMs } = this.#options;
+    const unfinished = this.#openGaps().map((gap) => ({
+      ...gap,
+      isLowerBound: gap.isLowerBound || isOutage(gap) || this.#silentSites.includes(gap.site),
+    }));
+    const recent = [...this.#endedGaps().filter(({ to }) => to >= from), ...unfinished];
+    const sites = [...tally(new Map(tallies), recent).values()];
     const [best] = sites.toSorted(
       (left, right) => lengthOf(left.longest) - lengthOf(right.longest),
     );
@@ -179,9 +198,12 @@ export class IncidentTracker {
       isPartial: from < this.#unwatchedUntil,
       downtimeMs: best === undefined ? null : lengthOf(best.longest) / 1_000,
       ...(best && { outages: best.outages, outagesMs: best.outagesUs / 1_000 }),
-      downtimeBySiteMs: Object.fromEntries(downtimes.filter(([site]) => site !== HOST_REPORTS)),
-      resolutionMs:
-        blindMs + Math.max(resolutionMs, ...sites.map(({ longest }) => longest.periodMs)),
+      ...(best?.isLowerBound === true && { isLowerBound: true }),
+      downtimeBySiteMs: Object.fromEntries(downtimes),
+      resolutionMs: Math.max(
+        resolutionMs,
+        ...sites.map(({ longest }) => longest.periodMs + longest.lateMs),
+      ),
       peakBlocks:
         curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
       ...(isUnprotected && { isUnprotected }),
@@ -193,7 +215,7 @@ export class IncidentTracker {
   #begin(causes: readonly Cause[], exposedAt: Micros | null): Open {
     const noticedAt = Math.min(exposedAt ?? this.#observedAt, ...causes.map(({ at }) => at));
     // A hang is noticed late. It began when the replies stopped.
-    const stops = [...this.#gaps, ...this.#openGaps()]
+    const stops = [...this.#endedGaps(), ...this.#openGaps()]
       .filter(({ from, to }) => to >= noticedAt && from > noticedAt - LOOK_BACK_US)
       .map(({ from, periodMs }) => from + 1_000 * periodMs);
     const from = Math.min(noticedAt, ...stops);
@@ -203,10 +225,7 @@ export class IncidentTracker {
       startedAt: this.#options.wallTimeOf(from),
       symptom: exposedAt === null ? "loss of replies" : "loss of redundancy",
       causes: [],
-      tallies: tally(
-        new Map(),
-        this.#gaps.filter(({ to }) => to >= from),
-      ),
+      tallies: new Map(),
       isUnprotected: false,
       curve: [
         ...before.map((point) => heldUntil(point, from)),
@@ -224,15 +243,21 @@ export class IncidentTracker {
   }
 
   #openGaps(): readonly Gap[] {
-    return [...this.#waits].map(([site, wait]) => ({
-      ...wait,
-      site,
-      to: Math.max(wait.from, this.#observedAt),
-    }));
+    return [...this.#sites.values()].map((site) => site.waiting(this.#observedAt));
+  }
+
+  #endedGaps(): readonly Gap[] {
+    return [...this.#sites.values()].flatMap((site) => site.ended());
   }
 
   #forgetBefore(time: Micros): void {
-    this.#gaps = this.#gaps.filter(({ to }) => to >= time);
+    const settled = [...this.#sites.values()].flatMap((site) => site.forgetBefore(time));
+    const open = this.#open;
+    if (open !== null)
+      tally(
+        open.tallies,
+        settled.filter(({ to }) => to >= open.from),
+      );
     this.#points.splice(
       0,
       this.#points.findLastIndex(({ at }) => at < time),

@@ -3,6 +3,7 @@
  * feeds a tracker for each VM, and stores the incidents that they find.
  */
 
+import { connect } from "node:net";
 import { STATE } from "../../../harness/bed/compose/layout.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
@@ -11,21 +12,21 @@ import { isReplicating } from "../../../harness/record/dr.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { Incident, StoredIncident } from "../../../harness/record/incidents.ts";
 import type { Micros } from "../../../harness/record/types.ts";
+import type { GuestPing } from "../../../harness/rig/client.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { CHART_SECONDS } from "../../../reports/console/view.ts";
+import { hasClientNetwork } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { causesOf, frozenIn, reportFreezes, reportUnreachable } from "./causes.ts";
+import { DiskStalls } from "./disk-stalls.ts";
+import { paceOf } from "./pace.ts";
 import { PingProbe } from "./ping-probe.ts";
 import { IncidentStore } from "./store.ts";
-import { type Cause, HOST_REPORTS, IncidentTracker } from "./tracker.ts";
+import { type Cause, IncidentTracker, type TrackerOptions } from "./tracker.ts";
 
 export interface WatchOptions {
   readonly rig: RealRig;
   readonly status: () => ClusterStatus;
-  /** The guest is known to answer a `PING` without changing anything. */
-  readonly isPingSafe: boolean;
-  /** A host reports that it serves for up to this long after its clients have begun to wait. */
-  readonly failureTimeoutMs: number;
   /** A request, such as a fault, is under way, and the status may not list it yet. */
   readonly isChanging: () => boolean;
   readonly onError: (message: string) => void;
@@ -33,15 +34,15 @@ export interface WatchOptions {
 
 const OBSERVE_EVERY_MS = 100;
 const SAVE_EVERY_MS = 1_000;
-/** The VMs share the probe's rate, down to the longer period. */
-const QUICK_PING_MS = { min: 20, max: 200 };
-const SLOW_PING_MS = { min: 200, max: 400 };
+/** How long a command waits for the first quick ping. */
+const QUICKEN_WITHIN_MS = 400;
+const SITES = ["a", "b"];
 /** After this long without a turn, this process was stalled or paused itself. */
 const STALLED_US = 700_000;
 
 const changedAtOf = eventFold(
   () => 0,
-  (at, event) => (event.what === "state" || event.what === "redundancy" ? event.at : at),
+  (at, event) => (["state", "redundancy", "health"].includes(event.what) ? event.at : at),
 );
 
 /** Receives what the watch sees, for the metrics. */
@@ -57,6 +58,8 @@ export class IncidentWatch {
   /** By VM, the host that last served it. */
   readonly #placements = new Map<string, { readonly host: string; readonly since: Micros }>();
   readonly #options: WatchOptions;
+  readonly #ping: GuestPing | undefined;
+  readonly #stalls = new Map<string, DiskStalls>();
   readonly #store: IncidentStore;
   readonly #trackers = new Map<string, IncidentTracker>();
   readonly #curves = new Map<string, CurvePoint[]>();
@@ -76,11 +79,10 @@ export class IncidentWatch {
       usesContainers(rig.bed) ? [STATE, runDir] : [runDir],
       onError,
     );
-    if (vms.length === 0) this.#track(system, [], OBSERVE_EVERY_MS);
-    for (const vm of vms) {
-      if (options.isPingSafe) this.#probe(vm, vms.length);
-      else this.#track(vm.vm, [HOST_REPORTS], OBSERVE_EVERY_MS);
-    }
+    this.#ping = rig.ping?.();
+    if (this.#ping === undefined)
+      this.#track(system, { sites: [], resolutionMs: OBSERVE_EVERY_MS });
+    else for (const vm of vms) this.#probe(vm, vms.length, this.#ping);
     rig.followDivergence?.((vm, sample) => this.#takePoint(vm, { ...sample, at: rig.now() }));
     const observing = setInterval(() => this.#observe(), OBSERVE_EVERY_MS);
     const saving = setInterval(() => this.#save(), SAVE_EVERY_MS);
@@ -96,14 +98,9 @@ export class IncidentWatch {
     return this.#store.list(this.#open()).map(({ curve: _curve, ...incident }) => incident);
   }
 
-  /** The sites at which the probe gets no reply from this VM. */
+  /** The sites at which the probe gets no reply from this VM. All of them while its disk stalls. */
   silentSites(vm: string): readonly string[] {
-    return (
-      this.#trackers
-        .get(vm)
-        ?.silentSites()
-        .filter((site) => site !== HOST_REPORTS) ?? []
-    );
+    return this.#trackers.get(vm)?.silentSites() ?? [];
   }
 
   /** The divergence samples that the console's chart needs. */
@@ -114,7 +111,7 @@ export class IncidentWatch {
   /** Call before changing the cluster, so that its effect is measured at the finest resolution. */
   async quicken(): Promise<void> {
     const replies = [...this.#probes.values()].flat().map((probe) => probe.quicken());
-    await Promise.race([Promise.all(replies), pause(SLOW_PING_MS.max)]);
+    await Promise.race([Promise.all(replies), pause(QUICKEN_WITHIN_MS)]);
   }
 
   /** Runs an audit, whose pause of the hosts is not downtime. */
@@ -136,42 +133,38 @@ export class IncidentWatch {
     this.#save();
   }
 
-  #track(vm: string, sites: readonly string[], resolutionMs: number): IncidentTracker {
+  #track(vm: string, replies: Omit<TrackerOptions, "vm" | "now" | "wallTimeOf">): IncidentTracker {
     const { rig } = this.#options;
     const wallTimeOf = (at: Micros): string =>
       new Date(Date.now() - (rig.now() - at) / 1_000).toISOString();
-    const blindMs = sites.includes(HOST_REPORTS) ? this.#options.failureTimeoutMs : 0;
-    const tracker = new IncidentTracker({
-      vm,
-      sites,
-      resolutionMs,
-      blindMs,
-      wallTimeOf,
-      now: rig.now(),
-    });
+    const tracker = new IncidentTracker({ ...replies, vm, wallTimeOf, now: rig.now() });
     this.#trackers.set(vm, tracker);
     return tracker;
   }
 
-  #probe({ vm, clients }: VmStatus, vmCount: number): void {
+  #probe({ vm, clients }: VmStatus, vmCount: number, ping: GuestPing): void {
     const { rig } = this.#options;
-    const quickMs = Math.min(QUICK_PING_MS.min * vmCount, QUICK_PING_MS.max);
-    const slowMs = Math.min(SLOW_PING_MS.min * vmCount, SLOW_PING_MS.max);
-    const sites = (["a", "b"] as const).slice(0, clients.length);
-    const tracker = this.#track(vm, sites, quickMs);
-    const probes = sites.map(
-      (site, index) =>
-        new PingProbe({
-          quickMs,
-          slowMs,
-          connect: () => rig.connect(site, {}, vm),
-          isSwitchUp: () => rig.alive(clients[index]?.site ?? ""),
-          onReply: (periodMs, latencyMs) => {
-            tracker.replied(site, this.#now(), periodMs);
-            this.listener?.replied(vm, site, latencyMs);
-          },
-        }),
-    );
+    const { quickMs, patienceMs } = paceOf("message", vmCount, ping.isEmulated);
+    const tracker = this.#track(vm, {
+      sites: SITES.slice(0, clients.length),
+      resolutionMs: Math.max(quickMs, ping.unseenWaitMs),
+      firstReplyMs: ping.isEmulated ? patienceMs / 2 : quickMs,
+    });
+    const probes = clients.map(({ site: switchName, address: host, port }, index) => {
+      const site = SITES[index] ?? switchName;
+      return new PingProbe({
+        open: ping.open,
+        dial: () => connect({ host, port, noDelay: true }),
+        paceOf: (cost) => paceOf(cost, vmCount, ping.isEmulated),
+        isSwitchUp: () => rig.alive(switchName),
+        onLateFailure: () => tracker.doubtLastReply(site),
+        onReply: ({ periodMs, lateMs, latencyMs }) => {
+          tracker.replied(site, this.#now(), periodMs, lateMs);
+          this.listener?.replied(vm, site, latencyMs);
+        },
+      });
+    });
+    this.#stalls.set(vm, new DiskStalls());
     this.#probes.set(vm, probes);
     for (const probe of probes) this.#stops.push(() => probe.stop());
   }
@@ -190,28 +183,45 @@ export class IncidentWatch {
   }
 
   #observe(): void {
-    const { rig, isPingSafe } = this.#options;
+    const { rig } = this.#options;
     const status = this.#options.status();
     this.#noteFreezes(status);
     reportUnreachable(status, rig);
     const now = this.#now();
     for (const [name, tracker] of this.#trackers) {
       const vm = status.vms?.find((other) => other.vm === name);
-      if (!isPingSafe && typeof vm?.active === "string") tracker.replied(HOST_REPORTS, now);
+      if (vm !== undefined) this.#takeHostReports(vm, tracker, now);
       const causes = causesOf(name, status, rig);
       const ended = tracker.observe({
         now,
         causes,
         isUnprotected: vm?.level === null,
-        isRedundant: vm === undefined ? rig.isRedundant() : hasAllCopies(vm, status),
+        isRedundant: vm === undefined ? rig.isRedundant() : isProtected(vm, status, rig),
         changedAt: changedAtOf(rig),
       });
       if (vm !== undefined) this.#notePlacement(vm, tracker.isOpen() ? causes.at(-1) : undefined);
-      if (tracker.isOpen()) for (const probe of this.#probes.get(name) ?? []) void probe.quicken();
+      if (tracker.isOpen())
+        for (const probe of this.#probes.get(name) ?? []) probe.quickenIfCheap();
       if (ended === null) continue;
       this.#store.add(ended);
       this.#save();
     }
+  }
+
+  /** Adds what no ping shows: a wait for the disk, and the service of a guest that ignores pings. */
+  #takeHostReports(vm: VmStatus, tracker: IncidentTracker, now: Micros): void {
+    const { rig } = this.#options;
+    for (const [index, site] of SITES.entries()) {
+      const isIgnored = this.#ping?.isBare && this.#probes.get(vm.vm)?.[index]?.isIgnored();
+      if (!isIgnored || vm.active === null) continue;
+      // The peer of a pair carries the clients of a host without a client network.
+      const peers = vm.level === 1 ? [] : (vm.health ?? []).map(({ host }) => host);
+      if (![vm.active, ...peers].some((host) => hasClientNetwork(host, vm, rig))) continue;
+      tracker.replied(site, now, OBSERVE_EVERY_MS, OBSERVE_EVERY_MS);
+      tracker.doubtLastReply(site);
+    }
+    for (const stall of this.#stalls.get(vm.vm)?.take(rig.events(), vm, now) ?? [])
+      tracker.stalled(stall);
   }
 
   #notePlacement({ vm, active, hosts }: VmStatus, cause: Cause | undefined): void {
@@ -254,8 +264,11 @@ export class IncidentWatch {
   }
 }
 
-/** Whether the VM runs with every copy that the operator wants. */
-function hasAllCopies({ level, active, redundant }: VmStatus, { dr }: ClusterStatus): boolean {
+/** Whether the VM has all the protection that the operator has set up. */
+function isProtected(vm: VmStatus, { dr, pool }: ClusterStatus, rig: RealRig): boolean {
   if (dr !== undefined && !isReplicating(dr)) return false;
-  return level === null || dr?.active?.site === "recovery" ? active !== null : redundant;
+  if (vm.level === null || dr?.active?.site === "recovery") return vm.active !== null;
+  if (pool !== undefined || rig.topology.services.length > 0) return vm.redundant;
+  // Without a quorum service, one host may never continue standalone.
+  return vm.inSync === true && vm.hosts.every(({ host }) => hasClientNetwork(host, vm, rig));
 }

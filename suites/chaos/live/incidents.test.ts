@@ -12,6 +12,7 @@ import { incidentFacts } from "../../../reports/model/incidents.ts";
 class Script {
   now = 0;
   causes: Cause[] = [];
+  stalledAt: number | null = null;
   readonly ended: StoredIncident[] = [];
   readonly tracker = new IncidentTracker({
     vm: "vm1",
@@ -38,6 +39,8 @@ class Script {
       if (this.now % (1_000 * periodMs) === 0)
         for (const site of replies) this.tracker.replied(site, this.now, periodMs);
       if (this.now % 100_000 !== 0) continue;
+      if (this.stalledAt !== null)
+        this.tracker.stalled({ from: this.stalledAt, to: this.now, isCompleted: false });
       const ended = this.tracker.observe({
         now: this.now,
         causes: this.causes,
@@ -50,6 +53,16 @@ class Script {
 
   cause(label: string, isActive = false): void {
     this.causes.push({ label, at: this.now, isActive });
+  }
+
+  /** The guest waits for its disk during `wait`, and the host reports that after 100 ms. */
+  stall(wait: () => void): void {
+    const from = this.now + 1_000;
+    this.run(100);
+    this.stalledAt = from;
+    wait();
+    this.stalledAt = null;
+    this.tracker.stalled({ from, to: this.now + 1_000, isCompleted: true });
   }
 
   differ(blocks: number): void {
@@ -174,6 +187,50 @@ await t.test("the resolution is the probe's period at the failure", async (t) =>
   script.run(100);
   script.failover("kill-host of b");
   t.has(script.ended, [{ resolutionMs: 100 }, { resolutionMs: 20 }]);
+});
+
+await t.test("a wait for the disk is downtime, although pings are answered", async (t) => {
+  const script = new Script();
+  script.stall(() => {
+    script.run(6_500, { periodMs: 200 });
+    t.same(script.tracker.silentSites(), ["a", "b"]);
+  });
+  script.run(2_000);
+  t.has(script.ended, [{ downtimeMs: 6_600, outages: 1 }]);
+});
+
+await t.test(
+  "a stall that turns into silence is one outage, and slow flushes are none",
+  async (t) => {
+    const script = new Script();
+    script.stall(() => {
+      script.run(700);
+      script.run(2_000, { replies: "" });
+    });
+    script.run(2_000);
+    script.cause("delay-link of a");
+    for (let flush = 0; flush < 20; flush += 1) script.stall(() => script.run(40));
+    script.run(2_000);
+    t.has(script.ended, [
+      { downtimeMs: 2_819, outages: 1 },
+      { downtimeMs: 140, outages: 0 },
+    ]);
+  },
+);
+
+await t.test("a lower bound has no range", async (t) => {
+  const downtimeOf = (incident?: StoredIncident | null) => incident && incidentFacts(incident)[0];
+  const script = new Script();
+  script.run(2_000, { replies: "" });
+  const ongoing = downtimeOf(script.tracker.current());
+  t.same(ongoing, { label: "downtime", value: "at least 1,980 ms" });
+  script.run(2_000);
+  t.has(downtimeOf(script.ended[0]), { value: "2,020 ms", detail: "± 20 ms" });
+  for (const site of "ab") script.tracker.doubtLastReply(site);
+  script.failover("exit of a");
+  t.same(downtimeOf(script.ended[1]), { label: "downtime", value: "at least 400 ms" });
+  const [released] = readIncidents("suites/chaos/live/fixtures/a8640db0").incidents;
+  t.match(downtimeOf(released), { value: /^at least /, detail: /^by the hosts' reports$/ });
 });
 
 await t.test("an unprotected VM has no redundancy", async (t) => {

@@ -1,7 +1,7 @@
 /** What it costs to leave `faultline up` running: idle CPU, and memory and files over many events. */
 
 import { once } from "node:events";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { ClusterClient } from "../../../chaos/live/client.ts";
@@ -9,13 +9,17 @@ import { pause } from "../../../harness/bed/process/deadline.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { sum } from "../../../reports/model/lists.ts";
 import { waitFor } from "../../support/command.ts";
+import { needsMount } from "../../support/native.ts";
+import { needs } from "../../support/servers.ts";
 import type { Bench } from "./bench.ts";
 import { cpuUsOf } from "./divergence-cost.ts";
 import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, figure, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
-const IDLE = { warmUpMs: 4_000, windowMs: 3_000, ratioMax: 0.75 };
+const IDLE = { warmUpMs: 4_000, windowMs: 3_000 };
+/** The most idle CPU of each command, against the release. That did not probe PostgreSQL. */
+const RATIOS_MAX = { up: 1.1, "up --console": 1.1, "up --guest postgres": 1.15 };
 const DAYS = 10;
 /** Besides one host crash. The commands are far above a usual day's, so that the logs rotate. */
 const DAY = { linkFaults: 20, commands: 2_500 };
@@ -30,21 +34,32 @@ const HEAP_PROBE =
 
 interface Live {
   readonly client: ClusterClient;
-  /** `up` and its children. */
+  /** `up` and its descendants. */
   pids(): Promise<readonly string[]>;
   heapBytes(): Promise<number>;
 }
 
 export async function live(bench: Bench): Promise<readonly Row[]> {
-  const released = await releasedRoot(bench.say);
   const rows: Row[] = [];
-  for (const words of [["up"], ["up", "--console"]]) {
-    const row = await withLive(released, words, (old) =>
-      withLive(packageRoot(), words, (own) => idleCpu(bench, words.join(" "), old, own)),
-    );
-    rows.push(row);
+  const canRunPostgres = !needsMount().skip && !needs("postgres").skip;
+  for (const command of Object.keys(RATIOS_MAX) as (keyof typeof RATIOS_MAX)[]) {
+    if (canRunPostgres || !command.includes("postgres")) rows.push(await idleRow(bench, command));
+    else bench.say(`live: \`${command}\` needs PostgreSQL and the mount tools`);
   }
   return [...rows, ...(await withLive(packageRoot(), ["up"], (own) => growth(bench, own)))];
+}
+
+async function idleRow(bench: Bench, command: keyof typeof RATIOS_MAX): Promise<Row> {
+  const words = command.split(" ");
+  return withLive(await releasedRoot(bench.say), words, (old) =>
+    withLive(packageRoot(), words, (own) => idleCpu(bench, command, old, own)),
+  );
+}
+
+async function withDescendants(pids: readonly string[]): Promise<readonly string[]> {
+  if (pids.length === 0) return [];
+  const { stdout } = await execa("pgrep", ["-P", pids.join()], { lines: true, reject: false });
+  return [...pids, ...(await withDescendants(stdout))];
 }
 
 function withLive<Result>(
@@ -64,7 +79,7 @@ function withLive<Result>(
       const pid = String(up.pid);
       return await use({
         client: new ClusterClient(out),
-        pids: async () => [pid, ...(await execa("pgrep", ["-P", pid], { lines: true })).stdout],
+        pids: () => withDescendants([pid]),
         heapBytes: async () =>
           Number((await Promise.all([up.getOneMessage(), up.sendMessage("heap")]))[0]),
       });
@@ -76,7 +91,12 @@ function withLive<Result>(
 }
 
 /** Both clusters idle at the same time, so that the machine's noise hits both. */
-async function idleCpu(bench: Bench, command: string, old: Live, own: Live): Promise<Row> {
+async function idleCpu(
+  bench: Bench,
+  command: keyof typeof RATIOS_MAX,
+  old: Live,
+  own: Live,
+): Promise<Row> {
   await pause(IDLE.warmUpMs);
   const ratios: number[] = [];
   const percents: number[] = [];
@@ -88,16 +108,22 @@ async function idleCpu(bench: Bench, command: string, old: Live, own: Live): Pro
   return figure(`Idle CPU of \`${command}\` against ${RELEASED}`, ratios, {
     unit: "×",
     decimals: 2,
-    bounds: [{ of: "p50", atMost: IDLE.ratioMax }],
+    bounds: [{ of: "p50", atMost: RATIOS_MAX[command] }],
     note: `${Math.round(sum(percents) / percents.length)} % of a core`,
   });
 }
 
 async function percentOfCore(cluster: Live): Promise<number> {
-  const pids = (await cluster.pids()).map(Number);
-  const before = sum(pids.map(cpuUsOf));
+  const before = await cpuUsByPid(cluster);
   await pause(IDLE.windowMs);
-  return (100 * (sum(pids.map(cpuUsOf)) - before)) / (1_000 * IDLE.windowMs);
+  const used = [...(await cpuUsByPid(cluster))].map(([pid, us]) => us - (before.get(pid) ?? 0));
+  return (100 * sum(used)) / (1_000 * IDLE.windowMs);
+}
+
+/** PostgreSQL's processes come and go. */
+async function cpuUsByPid(cluster: Live): Promise<ReadonlyMap<string, number>> {
+  const pids = (await cluster.pids()).filter((pid) => existsSync(`/proc/${pid}`));
+  return new Map(pids.map((pid) => [pid, cpuUsOf(Number(pid))]));
 }
 
 /** Host a stays up throughout, so that its memory can grow. */

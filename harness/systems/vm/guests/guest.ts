@@ -23,6 +23,8 @@ export interface WasmGuest extends GuestBase {
   readonly kind: "wasm";
   /** The path of the module. */
   wasm(): string;
+  /** Absent for a user's module, which may take any request for a write. */
+  readonly handshake?: NativeFile["handshake"];
 }
 
 /** A stand-in, which the simulator runs in place of a native guest. */

@@ -11,5 +11,6 @@ export const kv: WasmGuest = {
   name: "kv",
   summary: "a key-value store that speaks the Redis protocol (the default)",
   ...supportExcept({}),
+  handshake: { protocol: "redis" },
   wasm: () => builtFile("node/guests/kv.wasm"),
 };

@@ -16,6 +16,7 @@ export const sqlite: WasmGuest = {
   name: "sqlite",
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
   ...supportExcept({}),
+  handshake: { protocol: "redis" },
   wasm: () => builtFile("node/guests/sqlite.wasm"),
   client: { dialect: "sqlite" },
   probePeriodMs: 10,

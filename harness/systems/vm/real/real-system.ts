@@ -18,6 +18,7 @@ import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
 import { workloadOf } from "../../../workload/registry.ts";
 import { setupSentTo } from "../../../workload/requests/load.ts";
+import { pingOf } from "../guests/ping.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
 import { placementOf } from "../placement.ts";
 import type { Nodes } from "./nodes.ts";
@@ -45,6 +46,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     ...placementOf(bed, topology, nodes.views, forkRandom(run.spec.seed, "targets")),
     runsVms: true,
     clients,
+    ping: () => pingOf(configuredGuestOf(run.spec)),
     unreachable: () => nodes.unreachable(),
     hasRepliedSince: (at) =>
       vms.every((vm) => {

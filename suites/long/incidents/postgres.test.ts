@@ -1,0 +1,96 @@
+/** Under every fault that the pair accepts, a live cluster reports what a `pg` client sees. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import t from "tap";
+import { type BuiltInFault, FAULTS } from "../../../chaos/faults/registry.ts";
+import { needsMount } from "../../support/native.ts";
+import { toPostgres } from "../../support/outside/client.ts";
+import {
+  BOTH_LANS,
+  compareEach,
+  fault,
+  hang,
+  liveCluster,
+  workFolder,
+} from "../../support/outside/comparison.ts";
+import { needs } from "../../support/servers.ts";
+
+type Name = BuiltInFault["name"];
+type Fields = Readonly<Record<string, unknown>>;
+
+const options = { skip: needsMount().skip || needs("postgres").skip, timeout: 900_000 };
+
+const REFUSED: readonly string[] = [
+  "crash-host",
+  "stop-host",
+  "replace-host",
+  "kill-storage",
+] satisfies Name[];
+
+/** A fault that is not listed is injected once, on the active host. */
+const VARIANTS: Readonly<Record<string, readonly Fields[]>> = {
+  "restart-host": [{ on: "standby" }],
+  "pause-host": [{ on: "active" }, { on: "standby" }],
+  "cut-power": [{}],
+  "kill-quorum": [{ on: "q1" }],
+  "restore-quorum": [{ on: "q1" }],
+  "refuse-link": [{ on: "standby", channels: ["lan"] }],
+  "delay-link": [{ on: "active", channels: ["alink"], latencyMs: 10 }],
+  "flap-link": [{ on: "active", channels: ["alink"], downMs: 500, upMs: 500 }],
+  "break-disk": [{ on: "active", how: "stall" }],
+  "jump-clock": [{ on: "active", byMs: 60_000 }],
+  "drift-clock": [{ on: "active", percent: 1 }],
+  "lose-site": [{ on: "recovery" }, { on: "primary" }],
+} satisfies Partial<Record<Name, readonly Fields[]>>;
+
+const ONE_SITE = "--sites one";
+const FLAGS: Readonly<Record<string, string>> = {
+  "isolate-site": "--sites two",
+  "cut-site-power": "--sites two",
+  "lose-site": "--dr 20ms",
+} satisfies Partial<Record<Name, string>>;
+
+for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
+  await t.test(`a pair with ${flags}`, options, async (t) => {
+    const cluster = await liveCluster(t, `--guest postgres ${flags}`, workFolder(t));
+    for (const name of REFUSED)
+      await t.rejects(fault({ fault: name, on: "active" })(cluster, t), `${name} is refused`);
+    const cases = FAULTS.map(({ name }) => name)
+      .filter((name) => !REFUSED.includes(name) && (FLAGS[name] ?? ONE_SITE) === flags)
+      .flatMap((name) =>
+        (VARIANTS[name] ?? [{ on: "active" }]).map((it) => ({ fault: name, ...it })),
+      )
+      .map((fields) => [Object.values(fields).join(" "), fault(fields)] as const);
+    await compareEach(t, cluster, toPostgres, Object.fromEntries(cases));
+  });
+}
+
+await t.test("Level 1", options, async (t) => {
+  const cluster = await liveCluster(t, "--guest postgres --level 1", workFolder(t));
+  await compareEach(t, cluster, toPostgres, {
+    "the client networks are cut": BOTH_LANS,
+    "the program hangs": hang("postgres\0-D", "postgres: "),
+    "the storage's links stall": fault({ fault: "jam-link", on: "storage" }, 600),
+    "the storage is killed": fault({ fault: "kill-storage", on: "storage" }),
+    "the host is killed": fault({ fault: "kill-host", on: "active" }),
+  });
+});
+
+await t.test("an idle cluster raises no alert in five minutes", options, async (t) => {
+  const cluster = await liveCluster(t, "--guest postgres", workFolder(t));
+  const codes = new Set<string>();
+  for (let second = 0; second < 300; second += 1) {
+    await setTimeout(1_000);
+    for (const { code } of (await cluster.ask("status", {})).alerts ?? []) codes.add(code);
+  }
+  t.same([...codes], []);
+  t.same((await cluster.ask("status", {})).incidents, []);
+  const log = readFileSync(join(cluster.file.runDir, "a.guest.log"), "utf8");
+  const lines = log.slice(log.indexOf("ready to accept connections")).trim().split("\n").slice(1);
+  t.same(
+    lines.filter((line) => !line.includes("checkpoint")),
+    [],
+    "the probe is not logged",
+  );
+});

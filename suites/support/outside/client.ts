@@ -1,0 +1,88 @@
+/** Clients that write to a live cluster and keep their own times. They share no code with its probe. */
+import { connect } from "node:net";
+import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
+import pg from "pg";
+
+interface Address {
+  readonly address: string;
+  readonly port: number;
+}
+
+export type Connect = (at: Address) => { write(): Promise<unknown>; close(): void };
+
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+const PAUSE_MS = 10;
+
+export const toPostgres: Connect = ({ address: host, port }) => {
+  const client = new pg.Client({ host, port, user: "postgres" }).on("error", () => undefined);
+  const ready = client.connect().then(() => client.query("CREATE TABLE IF NOT EXISTS t (n int)"));
+  return {
+    write: () => ready.then(() => client.query("INSERT INTO t VALUES (1)")),
+    close: () => void client.end(),
+  };
+};
+
+/** For Redis, and any server that replies to a line with a number as Redis does. */
+export const toCounter: Connect = ({ address: host, port }) => {
+  const socket = connect({ host, port, noDelay: true }).on("error", () => undefined);
+  const reader = createInterface(socket).on("error", () => undefined);
+  const lines = reader[Symbol.asyncIterator]();
+  socket.on("close", () => reader.close());
+  return {
+    async write() {
+      socket.write("INCR count\r\n");
+      const reply = String((await lines.next()).value);
+      if (!reply.startsWith(":")) throw new Error(reply);
+    },
+    close: () => socket.destroy(),
+  };
+};
+
+/** Writes one value after another, and connects again after an error. */
+export class OutsideClient {
+  readonly #acknowledgedAt: number[] = [];
+  #connection: ReturnType<Connect> | undefined;
+  #isStopped = false;
+
+  constructor(open: () => ReturnType<Connect>) {
+    void this.#run(open);
+  }
+
+  writesSince(time: number): number {
+    return this.#acknowledgedAt.filter((at) => at > time).length;
+  }
+
+  /** Between two acknowledged writes. */
+  longestGapSince(time: number): Span {
+    const times = this.#acknowledgedAt;
+    return times
+      .map((to, index) => ({ from: times[index - 1] ?? to, to }))
+      .filter(({ to }) => to > time)
+      .reduce((longest, gap) => (gap.to - gap.from > longest.to - longest.from ? gap : longest));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#connection?.close();
+  }
+
+  async #run(open: () => ReturnType<Connect>): Promise<void> {
+    while (!this.#isStopped) {
+      const connection = this.#connection ?? open();
+      this.#connection = connection;
+      try {
+        await connection.write();
+        this.#acknowledgedAt.push(performance.now());
+      } catch {
+        connection.close();
+        this.#connection = undefined;
+      }
+      await setTimeout(PAUSE_MS);
+    }
+  }
+}
