@@ -162,7 +162,9 @@ export class PingProbe {
   #takeReply(sentAt: number): void {
     const now = performance.now();
     const latencyMs = now - sentAt;
-    const lateMs = Math.max(0, Math.ceil(sentAt - (this.#failedAt ?? sentAt)));
+    // A ping that took longer than a period was waiting for the VM.
+    const servedAt = Math.min(now, sentAt + this.#periodMs);
+    const lateMs = Math.max(0, Math.ceil(servedAt - (this.#failedAt ?? servedAt)));
     if (this.#opening !== null)
       this.#opening.overtakenMs += Math.min(now - this.#repliedAt, this.#periodMs);
     this.#hasReplied = true;
