@@ -129,6 +129,9 @@ export type {
   Target,
   WorkloadName,
 } from "./run/suite/names.ts";
+
+import { isService } from "../harness/systems/vm/guests/service/name.ts";
+
 export type { ClusterOptions } from "./run/suite/options.ts";
 
 /**
@@ -145,6 +148,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<Cluster>
   const { system, guest, workload } = given;
   const cwd = process.cwd();
   const options = {
+    ...(typeof guest === "string" && isService(guest) ? { bed: "compose" as const } : {}),
     ...given,
     ...(typeof system === "string" ? { system: await loadSystem(system, cwd) } : {}),
     ...(typeof guest === "string" ? { guest: (await loadGuest(guest, cwd)) ?? guest } : {}),

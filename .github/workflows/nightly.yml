@@ -28,6 +28,7 @@ jobs:
           - limits
           - random
           - scenarios
+          - services
           - simulated
           - stacks
           - mutants

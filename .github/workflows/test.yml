@@ -79,4 +79,4 @@ jobs:
         with: { node-version: 24, cache: npm }
       - run: npm ci
       - run: for image in node:24-slim postgres:18 redis:7.2-alpine; do docker pull -q "$image"; done
-      - run: npm test -- suites/e2e/compose/tour.test.ts suites/e2e/stacks/{shop,released}.test.ts
+      - run: npm test -- suites/e2e/compose/{service,tour}.test.ts suites/e2e/stacks/{shop,released}.test.ts

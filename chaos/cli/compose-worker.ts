@@ -10,6 +10,7 @@ import { packFiles } from "../../harness/bed/compose/packed-files.ts";
 import { connectRpc } from "../../harness/bed/compose/rpc.ts";
 import { pause } from "../../harness/bed/process/deadline.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
+import { loadGuest } from "../../harness/systems/vm/guests/registry.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import {
   type PointJob,
@@ -26,6 +27,10 @@ const RUN_FOLDER = join(STATE, "runs", "latest");
 const UPDATE_EVERY_MS = 20;
 
 const { env } = process;
+/** The argument names a guest that is a compose service. */
+const service = await loadGuest(process.argv[2], "/");
+/** A service's disks are too large to send, and may hold its secrets. */
+const recordedDisks = service === undefined ? ["a", "b", "q1", "q2"] : [];
 const interruption = new AbortController();
 const { signal } = interruption;
 const onProgress = (line: string): void => void caller.progress(line);
@@ -100,7 +105,7 @@ const calls: WorkerCalls<PointJob, PointResult> = {
   interrupt: () => interruption.abort(),
   record: () => [
     ...(existsSync(RUN_FOLDER) ? packFiles(RUN_FOLDER, "") : []),
-    ...["a", "b", "q1", "q2"].flatMap((name) => packFiles(volumeOf(name), "disks/")),
+    ...recordedDisks.flatMap((name) => packFiles(volumeOf(name), "disks/")),
   ],
 };
 

@@ -173,6 +173,11 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
     traitsOf(name).replacesProbe || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
     const guest = hostedGuestOf(topology);
+    if (guest?.kind === "service") {
+      const hint =
+        "Name its protocol, such as --option client=postgres://vm:5433. For HTTP, test the whole stack with --system.";
+      return [`needs a client for the service ${guest.name}`, hint];
+    }
     if (guest !== undefined && guest.kind !== "image") {
       const hint =
         "Give a request file with --workload ./requests.http, or add client or connect to the guest's file.";

@@ -41,6 +41,7 @@ export const INSTALLED = "installed";
 export const LOOP_LINK = `${ROOT}/loop`;
 const FLUSH_PIPE = `${ROOT}/.flush`;
 const NOBODY = 65_534;
+const AS_ROOT = ["--reuid=0", "--regid=0", "--clear-groups", "--inh-caps=-all"];
 
 export interface SandboxProgram {
   /** Runs once on a new file system. If it is interrupted, it runs again in an empty folder. */
@@ -56,6 +57,11 @@ export interface SandboxProgram {
    */
   readonly isBare?: boolean | undefined;
   readonly isolation?: Isolation | undefined;
+  /**
+   * The command boots a compose service (container/boot.sh), which installs itself. This process is
+   * not root, but may become it.
+   */
+  readonly isContainer?: boolean | undefined;
 }
 
 export interface SandboxPlan extends SandboxProgram {
@@ -114,6 +120,8 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     done`;
   const spaces = ["--mount", "--ipc", "--pid", "--mount-proc", "--fork", "--kill-child"];
   const network = isolation === undefined ? [] : ["--net"];
+  if (plan.isContainer === true)
+    return ["setpriv", ...AS_ROOT, "unshare", ...spaces, "--uts", "sh", "-c", init];
   return ["unshare", ...user, ...spaces, ...network, "sh", "-c", init];
 }
 
@@ -165,6 +173,24 @@ function bareScript({ isBlank, command }: SandboxPlan): string {
     ${line(command)}`;
 }
 
+/**
+ * An image's entry point would take half an installation for a whole one, so that is removed. The
+ * first flush creates `INSTALLED`, and the host lets no client in before that flush has ended.
+ */
+function containerScript({ command }: SandboxPlan, offerFlush: string): string {
+  return `${MOUNT_LOOP}
+    if [ ! -e ${VOLUME}/${INSTALLED} ]; then
+      echo installing >&4
+      rm -rf ${DATA_DIR}
+      mkdir ${DATA_DIR}
+    fi
+    ${offerFlush}
+    echo mounted >&4
+    exec 4>&-
+    trap ${quote(REPORT_FULL)} EXIT
+    ${line(command)}`;
+}
+
 function programScript(plan: SandboxPlan, owner: number): string {
   if (plan.isBare === true) return bareScript(plan);
   const { isolation } = plan;
@@ -178,6 +204,7 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
   const offerFlush = `mkfifo ${FLUSH_PIPE}
     while read -r line <${FLUSH_PIPE}; do ${sync(installed)}; echo flushed >&4; done &`;
+  if (plan.isContainer === true) return containerScript(plan, offerFlush);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
     ${isolation === undefined ? "" : `[ -e ${installed} ] || echo installing >&4`}
     ${offerFlush}

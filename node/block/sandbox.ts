@@ -50,6 +50,13 @@ export interface Sandbox {
   cutPower(): void;
 }
 
+/**
+ * Runs its arguments with a real pipe as their output. Node's pipes are sockets, which a program
+ * cannot open as /dev/stdout. `cat` is outside the sandbox, so it delivers the last lines too.
+ */
+const THROUGH_PIPE = `{ chmod a+rw /proc/self/fd/1; exec "$@"; } 2>&1 |
+  { trap '' INT TERM; exec cat 3<&- 4>&- 5<&-; }`;
+
 const EXT4_MAGIC = { offset: 1_080, value: 0xef53 } as const;
 
 /** mkfs.ext4 writes the superblock last, so an interrupted format still counts as blank. */
@@ -90,10 +97,10 @@ function descriptorOf(listener: Server): number {
  */
 export function startSandbox(options: SandboxOptions): Sandbox {
   const { device, relay, isolation } = options;
-  const isRoot = process.getuid?.() === 0;
-  const [file, ...args] = sandboxCommand({ ...options, isRoot });
+  const isRoot = options.isContainer === true || process.getuid?.() === 0;
+  const command = sandboxCommand({ ...options, isRoot });
   const inherited = relay === undefined ? [] : [descriptorOf(relay.listener)];
-  const child = spawn(file, args, {
+  const child = spawn("/bin/sh", ["-c", THROUGH_PIPE, "sandbox", ...command], {
     cwd: "/",
     env: { PATH: options.path, HOME: isolation?.home ?? DATA_DIR, LC_ALL: "C.UTF-8" },
     stdio: ["pipe", "pipe", "pipe", "pipe", "pipe", ...inherited],

@@ -104,6 +104,8 @@ const native = v.object({
   path: v.string(),
   isUnprivileged: v.boolean(),
   isolation: v.optional(isolation),
+  /** Set for a compose service (node/block/container). */
+  isContainer: v.optional(v.boolean()),
   /** Where it or its relay listens on this host. */
   listen: endpoint,
   /**
@@ -197,6 +199,8 @@ const dialled = v.object({ id: name, dial: endpoint });
 const guestRoute = v.object({
   /** Where hosts send route leases, their permission to forward clients; not through a proxy. */
   leases: endpoint,
+  /** The switch also forwards each of these ports, to the same port of the guest. */
+  otherPorts: v.optional(v.array(endpoint.entries.port)),
   /**
    * For each link, a connection from the switch to itself that times client packets. `dial` is a
    * proxy that has the link's delays and cuts, and leads back to `listen`.

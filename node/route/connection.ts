@@ -13,6 +13,8 @@ const READ_BUFFER = Buffer.alloc(65_536);
 
 /** Carries packets of `size` bytes, and calls `deliver` for each, in order, at the far end. */
 export interface Route {
+  /** The guest's port, if it is not the lease's. */
+  readonly port?: number | undefined;
   toGuest(size: number, deliver: (lease: RouteLease) => void): void;
   toClient(size: number, deliver: () => void): void;
 }
@@ -53,7 +55,8 @@ export class Connection {
     abort(this.#guest);
   }
 
-  #connect({ address, port }: RouteLease): void {
+  #connect({ address, port: leased }: RouteLease): void {
+    const port = this.#route.port ?? leased;
     const onread = { buffer: READ_BUFFER, callback: (length: number) => this.#sendReply(length) };
     const guest = connect({ host: address, port, noDelay: true, allowHalfOpen: true, onread });
     this.#guest = guest;

@@ -69,8 +69,10 @@ export class Forwarder {
   /**
    * Resets the client if no host serves the VM, or if the VM has too many connections. While only
    * the path is missing the client waits, as it would by repeating its SYN (rule RT5).
+   *
+   * @param port of the guest, in place of the one that its lease names
    */
-  accept(client: Socket): void {
+  accept(client: Socket, port?: number): void {
     const destination = this.#destination;
     if (
       destination === null ||
@@ -80,7 +82,7 @@ export class Forwarder {
       client.resetAndDestroy();
       return;
     }
-    const route = this.#routeTo(destination.host);
+    const route = { ...this.#routeTo(destination.host), port };
     const connection: Connection = new Connection(client, route, () =>
       this.#connections.delete(connection),
     );

@@ -9,7 +9,8 @@ import { builtFile } from "../../harness/support/package-paths.ts";
 import { bedsOf, SYSTEMS } from "../../harness/systems/registry.ts";
 import { GUEST_FILES, GUESTS } from "../../harness/systems/vm/guests/registry.ts";
 
-const ALL_GUESTS = [...GUESTS, ...GUEST_FILES];
+/** Even loading a compose service needs Docker, so suites/long/services tests that kind. */
+const ALL_GUESTS = [...GUESTS, ...GUEST_FILES].filter(({ kind }) => kind !== "service");
 const SERVERS = SYSTEMS.filter(({ servers }) => servers !== undefined);
 
 /** The only subject that serves HTTP. */

@@ -4,6 +4,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { wrap } from "../../../reports/support/screen.ts";
+import { addOption } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
@@ -17,12 +18,42 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
       const { listCommand } = await import("./list-command.ts");
       end(await listCommand(options, shell));
     });
+  addInit(program, shell);
+  program
+    .command("schema")
+    .description("Print the JSON Schema of scenario files.")
+    .action(async () => {
+      const { scenarioJsonSchema } = await import("../../plan/json-schema.ts");
+      shell.out(scenarioJsonSchema());
+    });
+  program
+    .command("doctor")
+    .description("Check prerequisites and timing noise.")
+    .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
+    .option("--ssh <sites>", "check your own sites instead: b=ops@ams1,third=ops@par1")
+    .option(...JSON_ONLY)
+    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
+    .action(async (options) => {
+      const { doctorCommand } = await import("./doctor/diagnose.ts");
+      end(await doctorCommand(options, shell));
+    });
+}
+
+function addInit(program: Command, shell: Shell): void {
   program
     .command("init")
     .description("Write a starter scenario, suite and workflow.")
     .argument("[folder]", "the project; existing files are kept", ".")
     .option("--system <file>", "write requests and scenarios for this compose file")
-    .action(async (folder, { system }) => {
+    .option("--guest <file#service>", "instead, write faultline.yml, which protects this service")
+    .option("--option <name=value>", "its protocol and port: client=postgres://vm:5433", addOption)
+    .action(async (folder, flags) => {
+      const { system, guest, option } = flags;
+      if ((guest ?? option) !== undefined) {
+        const { protectCommand } = await import("./init/protect.ts");
+        await protectCommand(folder, flags, shell);
+        return;
+      }
       const project = resolve(shell.cwd, folder);
       const { writeStarter, writeStackStarter } = await import("./init/starter.ts");
       const {
@@ -41,23 +72,5 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
         ...commands.map((command) => `  ${command}`),
       ];
       shell.out(`${lines.join("\n")}\n`);
-    });
-  program
-    .command("schema")
-    .description("Print the JSON Schema of scenario files.")
-    .action(async () => {
-      const { scenarioJsonSchema } = await import("../../plan/json-schema.ts");
-      shell.out(scenarioJsonSchema());
-    });
-  program
-    .command("doctor")
-    .description("Check prerequisites and timing noise.")
-    .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
-    .option("--ssh <sites>", "check your own sites instead: b=ops@ams1,third=ops@par1")
-    .option(...JSON_ONLY)
-    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
-    .action(async (options) => {
-      const { doctorCommand } = await import("./doctor/diagnose.ts");
-      end(await doctorCommand(options, shell));
     });
 }

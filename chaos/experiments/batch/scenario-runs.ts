@@ -231,7 +231,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
 function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
   const { name, level, guest, bootMs = 0 } = asked;
   const { beds } = guestOf({ guest });
-  const bed = asked.bed ?? beds.find(isSimulated) ?? "local";
+  const bed = asked.bed ?? beds.find(isSimulated) ?? beds[0] ?? "local";
   const profile = profileNamed(name);
   const ofLevel = SYSTEMS.find(
     (system) => profile === "native" && level === 1 && system.level === level,
@@ -288,7 +288,8 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
   const { name: guestName, beds: guestBeds } = guestOf({ guest });
-  const sharedBed = beds.find((bed) => guestBeds.includes(bed));
+  const inContainers = beds.some(usesChildProcesses) ? guestBeds.find(usesContainers) : undefined;
+  const sharedBed = beds.find((bed) => guestBeds.includes(bed)) ?? inContainers;
   if (guest !== undefined && sharedBed === undefined) {
     const why = `${name} needs bed ${beds.join(" or ")}, where the guest ${guestName} does not run`;
     throw new NotRunnable(name, why, "Use --guest sqlite, or leave --guest out.");

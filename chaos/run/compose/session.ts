@@ -18,6 +18,7 @@ import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
+import { redactJson, redactRecord, serviceRunOf } from "./service-run.ts";
 
 const WORKER = "run -T --no-deps controller node /app/dist/chaos/cli/compose-worker.js".split(" ");
 
@@ -37,36 +38,32 @@ export async function startSession<Job = never, Result = unknown>(
   context: ProjectContext & Partial<Pick<CallerCalls, "update">>,
 ): Promise<Session<WorkerCalls<Job, Result>>> {
   const { env, signal, onProgress: progress, update = () => false } = context;
-  const { hosts, services, switches } = systemOf(spec).topology(spec);
-  requireContainers(hosts);
+  requireContainers(systemOf(spec).topology(spec).hosts);
   // Refuses a bad value before anything is built.
   startTimeoutIn(env);
-  const project = new Project(await findCompose(env), context);
-  try {
-    await project.build();
-    progress(`starting Compose project ${project.name}`);
-    const recovery = spec.dr === undefined ? [] : [RECOVERY_HOST];
-    const needed = [...hosts, ...services, ...switches, ...recovery].map(serviceOf);
-    await project.compose("up", "-d", "toxiproxy", ...needed);
-  } catch (error: unknown) {
-    await project.remove();
-    throw error;
-  }
+  const service = serviceRunOf(spec, progress);
+  const project = new Project(await findCompose(env), context, service);
+  await startContainers(project, spec, progress);
   const [file, ...args] = project.command;
   // Detached, so that Ctrl-C reaches the worker as a call and the record survives.
-  const child = execa(file, [...args, ...WORKER], {
-    env: project.env,
-    extendEnv: false,
-    detached: true,
-    reject: false,
-    buffer: { stdout: false },
-  });
+  const child = execa(
+    file,
+    [...args, ...WORKER, ...(service === undefined ? [] : [spec.guest ?? ""])],
+    {
+      env: project.env,
+      extendEnv: false,
+      detached: true,
+      reject: false,
+      buffer: { stdout: false },
+    },
+  );
   const stopProgress = project.reportWait("the controller container");
   void Promise.race([once(child.stdout, "data"), child]).then(stopProgress, stopProgress);
   const worker = connectRpc<WorkerCalls<Job, Result>, CallerCalls>(
     { progress, update },
     child.stdout,
     child.stdin,
+    service && ((line) => redactJson(line, service.redact)),
   );
   void child.then(({ stderr }) => {
     const why = `the controller container ended: ${stderr.slice(-500)}`;
@@ -84,12 +81,31 @@ export async function startSession<Job = never, Result = unknown>(
       try {
         if (hasFailed) await saveLogs(project, folder);
         if (!worker.$closed) unpackFiles(await worker.record(), folder);
+        if (service !== undefined) redactRecord(folder, service.redact);
       } finally {
         child.stdin.end();
         await project.remove();
       }
     },
   };
+}
+
+async function startContainers(
+  project: Project,
+  spec: ClusterSpec,
+  progress: ProjectContext["onProgress"],
+): Promise<void> {
+  const { hosts, services, switches } = systemOf(spec).topology(spec);
+  try {
+    await project.build();
+    progress(`starting Compose project ${project.name}`);
+    const recovery = spec.dr === undefined ? [] : [RECOVERY_HOST];
+    const needed = [...hosts, ...services, ...switches, ...recovery].map(serviceOf);
+    await project.compose("up", "-d", "toxiproxy", ...needed);
+  } catch (error: unknown) {
+    await project.remove();
+    throw error;
+  }
 }
 
 async function saveLogs(project: Project, folder: string): Promise<void> {

@@ -15,31 +15,41 @@ import { type FromAgent, HEARTBEAT_MS, type ToAgent } from "./agent-protocol.ts"
 import { agentSocketOf, serviceOf } from "./layout.ts";
 
 const RECONNECT_MS = 100;
-/** An agent that is connected but silent for this long is in a paused container. */
-const FROZEN_AFTER_MS = 4 * HEARTBEAT_MS;
+/**
+ * An agent that is connected but misses more heartbeats is in a paused container. They are counted
+ * by a timer, because heartbeats lie unread while this process is busy, as in a long audit.
+ */
+const MISSED_HEARTBEATS_MAX = 4;
 const CONTAINER_GONE = { kind: "exit", status: null, signal: "SIGKILL" } as const;
 
 export class AgentClient {
   /** Called whenever the container has started. */
   onUp: () => void = () => undefined;
   readonly #name: string;
+  readonly #path: string;
+  readonly #timer: NodeJS.Timeout;
   #socket: Socket | null = null;
-  #heardAt: number | null = null;
+  /** Null while the container is down. */
+  #missedHeartbeats: number | null = null;
   #isStopped = false;
   #isClosed = false;
   #child: AgentChild | null = null;
 
-  constructor(name: string) {
+  constructor(name: string, socketPath: string = agentSocketOf(name)) {
     this.#name = name;
+    this.#path = socketPath;
+    this.#timer = setInterval(() => {
+      if (this.#missedHeartbeats !== null) this.#missedHeartbeats += 1;
+    }, HEARTBEAT_MS).unref();
     this.#connect();
   }
 
   isUp(): boolean {
-    return this.#heardAt !== null;
+    return this.#missedHeartbeats !== null;
   }
 
   isPaused(): boolean {
-    return this.#isStopped || performance.now() - (this.#heardAt ?? Infinity) > FROZEN_AFTER_MS;
+    return this.#isStopped || (this.#missedHeartbeats ?? 0) > MISSED_HEARTBEATS_MAX;
   }
 
   /** @throws HarnessError PROCESS_NOT_READY while the container is down */
@@ -68,17 +78,18 @@ export class AgentClient {
 
   close(): void {
     this.#isClosed = true;
+    clearInterval(this.#timer);
     this.#socket?.destroy();
   }
 
   #connect(): void {
     if (this.#isClosed) return;
-    const socket = connect(agentSocketOf(this.#name));
+    const socket = connect(this.#path);
     this.#socket = socket;
     const take = (line: string): void => this.#take(JSON.parse(line) as FromAgent);
     readLines(socket, take, () => socket.destroy());
     socket.once("close", () => {
-      this.#heardAt = null;
+      this.#missedHeartbeats = null;
       this.#child?.take(CONTAINER_GONE);
       setTimeout(() => this.#connect(), RECONNECT_MS).unref();
     });
@@ -86,7 +97,7 @@ export class AgentClient {
 
   #take(message: FromAgent): void {
     const wasUp = this.isUp();
-    this.#heardAt = performance.now();
+    this.#missedHeartbeats = 0;
     if (message.kind === "heartbeat") this.#isStopped = message.isStopped;
     else this.#child?.take(message);
     if (!wasUp) this.onUp();

@@ -4,7 +4,12 @@
  */
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
-import { type AddressPlan, type Members, planAddresses } from "../local/address-plan.ts";
+import {
+  type AddressPlan,
+  type LoopPlan,
+  type Members,
+  planAddresses,
+} from "../local/address-plan.ts";
 
 /** A volume that all our containers mount: secret, process files and agent sockets. */
 export const STATE = "/state";
@@ -15,6 +20,9 @@ export const PROXY_API: Endpoint = { address: "toxiproxy", port: 8474 };
 const FIRST_PROXY_PORT = 7_100;
 /** A container has one address, so the second replication link needs a port of its own. */
 const SECOND_ALINK_PORT = 7_012;
+const FIRST_NODE_PORT = 7_001;
+/** A switch has one port for each link's loop, and Toxiproxy has one for each switch and link. */
+const LOOP_PORTS = { first: 7_300, last: 7_319 } as const;
 const SERVICES: Readonly<Record<string, string>> = {
   a: "host-a",
   b: "host-b",
@@ -41,6 +49,12 @@ export const serviceOf = (process: string): string => SERVICES[process] ?? proce
 export const agentSocketOf = (process: string): string => `${STATE}/${process}.sock`;
 export const volumeOf = (process: string): string => `/data/${process}`;
 
+/** Hosts or switches listen on it, so a guest that shares their addresses cannot. */
+export function isClusterPort(port: number): boolean {
+  const isOfNode = port >= FIRST_NODE_PORT && port <= SECOND_ALINK_PORT;
+  return isOfNode || (port >= LOOP_PORTS.first && port <= LOOP_PORTS.last);
+}
+
 /** @throws HarnessError BAD_SCENARIO for more hosts than docker-compose.yml has */
 export function requireContainers(hosts: readonly string[]): void {
   if (hosts.every((host) => host in SERVICES)) return;
@@ -58,7 +72,8 @@ export function planServices(members: Members): AddressPlan {
         const [process = "", vm] = key.split("/");
         // A switch has one address, so its VMs take consecutive ports.
         const offset = vm === undefined ? 0 : members.vms.indexOf(vm);
-        return [key, { address: serviceOf(process), port: port + offset }];
+        const first = vm === undefined ? port : (members.servicePort ?? port);
+        return [key, { address: serviceOf(process), port: first + offset }];
       }),
     );
   return {
@@ -74,6 +89,16 @@ export function planServices(members: Members): AddressPlan {
         port: link.channel === "alink1" ? SECOND_ALINK_PORT : link.upstream.port,
       },
       from: null,
+      ...(link.loops && { loops: link.loops.map(({ owner }) => loopOf(owner, index, members)) }),
     })),
+  };
+}
+
+function loopOf(owner: string, link: number, { switches }: Members): LoopPlan {
+  const nth = link * switches.length + switches.indexOf(owner);
+  return {
+    owner,
+    listen: { address: PROXY_API.address, port: LOOP_PORTS.first + nth },
+    upstream: { address: serviceOf(owner), port: LOOP_PORTS.first + link },
   };
 }

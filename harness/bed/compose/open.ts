@@ -44,14 +44,16 @@ export async function openComposeBed(setup: BedSetup): Promise<RealBed> {
   const readyMs = startTimeoutIn(setup.env) ?? READY_MS;
   const plan = planServices(members);
   const agents = new Map([...plan.control.keys()].map((name) => [name, new AgentClient(name)]));
+  // A container may get another address when it is reconnected. Those around a service have several.
+  const listensOnAll = isKept || members.servicePort !== undefined;
   return new RealBed(
     {
       plan,
       supervisor: agentSupervisor(agents, isKept),
       configDir: join(STATE, "config"),
       dataDirOf: volumeOf,
-      // A container may get another address when it is reconnected, so its node listens on all.
-      addressFor: (node, address) => (isKept && address === serviceOf(node) ? "0.0.0.0" : address),
+      addressFor: (node, address) =>
+        listensOnAll && address === serviceOf(node) ? "0.0.0.0" : address,
       logFileOf: (node) => (isKept ? CONTAINER_LOG : join(runDir, `${node}.log`)),
       bringUp: (bed, launcher) => bringUp(bed, launcher, agents, { isKept, readyMs }),
     },

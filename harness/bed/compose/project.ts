@@ -5,6 +5,8 @@
 import { spawn } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { execa } from "execa";
@@ -23,16 +25,31 @@ export interface ProjectContext {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** A compose file in place of the shipped one. */
+export interface GeneratedFile {
+  readonly text: string;
+  /** Where its relative paths start, and where `.env` is. */
+  readonly folder: string;
+  /** The port on which its switches accept clients. */
+  readonly clientPort: number;
+}
+
+const CLIENT_PORT = 6_379;
 const PROBE_WITHIN_MS = 20_000;
 const PROGRESS_EVERY_MS = 15_000;
-/** Runs its arguments when stdin closes, so that a killed harness leaves no containers either. */
+/**
+ * When stdin closes, runs a command and removes the generated file, if there is one. A killed
+ * harness therefore leaves no containers either.
+ */
 const GUARD = `process.stdin.resume().on("close", () => {
-  const [file, ...args] = process.argv.slice(1);
-  process.exit(require("node:child_process").spawnSync(file, args).status ?? 1);
+  const [generated, file, ...args] = process.argv.slice(1);
+  const { status } = require("node:child_process").spawnSync(file, args);
+  if (generated !== "") require("node:fs").rmSync(generated, { force: true });
+  process.exit(status ?? 1);
 });`;
 
-/** The image is built once per process; Docker's cache makes later builds quick. */
-let isBuilt = false;
+/** Each image is built once per process; Docker's cache makes later builds quick. */
+const built = new Set<"shipped" | "generated">();
 
 /** @throws HarnessError NO_DOCKER */
 export async function findCompose(env: Env): Promise<CommandLine> {
@@ -54,13 +71,22 @@ export class Project {
   readonly command: CommandLine;
   readonly env: Env;
   readonly #context: ProjectContext;
+  readonly #generated: GeneratedFile | undefined;
   readonly #remove: () => Promise<unknown[]>;
 
   /** The caller must `remove` it. */
-  constructor(compose: CommandLine, context: ProjectContext) {
+  constructor(compose: CommandLine, context: ProjectContext, generated?: GeneratedFile) {
     const root = packageRoot();
     const tag = createHash("sha256").update(root).digest("hex").slice(0, 12);
-    this.command = [...compose, "-p", this.name, "-f", join(root, "docker-compose.yml")];
+    const temporary = generated === undefined ? "" : join(tmpdir(), `${this.name}.yml`);
+    if (generated !== undefined)
+      writeFileSync(temporary, generated.text, { flag: "wx", mode: 0o600 });
+    const files =
+      generated === undefined
+        ? ["-f", join(root, "docker-compose.yml")]
+        : ["-f", temporary, "--project-directory", generated.folder];
+    this.command = [...compose, "-p", this.name, ...files];
+    this.#generated = generated;
     this.#context = context;
     // Port 0 lets Docker choose, so that parallel projects do not collide.
     this.env = {
@@ -72,7 +98,7 @@ export class Project {
       FAULTLINE_IMAGE: `localhost/faultline:${tag}`,
     };
     const down = [...this.command, "--profile=*", "down", "-v", "--remove-orphans", "-t", "0"];
-    const guard = spawn(process.execPath, ["-e", GUARD, ...down], {
+    const guard = spawn(process.execPath, ["-e", GUARD, temporary, ...down], {
       env: this.env,
       stdio: ["pipe", "ignore", "ignore"],
       detached: true,
@@ -120,15 +146,17 @@ export class Project {
   }
 
   async build(): Promise<void> {
-    if (isBuilt) return;
+    const image = this.#generated === undefined ? "shipped" : "generated";
+    if (built.has(image)) return;
     this.#context.onProgress("building the image (a minute or two the first time)");
     await this.compose("build", "controller");
-    isBuilt = true;
+    built.add(image);
   }
 
   /** Where a switch's client port is published. */
   async clientAddress(site: string): Promise<ClientAddress> {
-    const [address = "", port] = (await this.compose("port", serviceOf(site), "6379")).split(":");
+    const inner = String(this.#generated?.clientPort ?? CLIENT_PORT);
+    const [address = "", port] = (await this.compose("port", serviceOf(site), inner)).split(":");
     return { site, address, port: Number(port) };
   }
 

@@ -48,6 +48,8 @@ export interface Members extends Omit<Topology, "links" | "clientLinks" | "vms">
   readonly clientRoutes?: readonly Route[];
   /** Each has a client address on every switch. */
   readonly vms: readonly string[];
+  /** Set if the guest is a compose service, whose clients keep using this port. */
+  readonly servicePort?: number | undefined;
 }
 
 /** A link to plan: the node `dialler` connects to the node `listener`. */
@@ -63,7 +65,8 @@ export interface Route extends Omit<LinkName, "id"> {
   readonly loopOwners?: readonly string[];
 }
 
-export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): Topology {
+export function topologyOf(members: Members): Topology {
+  const { vms, routes, clientRoutes, servicePort: _port, ...nodes } = members;
   return {
     ...nodes,
     ...(vms.length > 1 ? { vms } : {}),
@@ -76,7 +79,7 @@ export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): To
  * A loop: an extra proxy with the same delays and cuts as a link. Its owner, a node, connects to
  * itself through it, so that this traffic gets the link's faults too.
  */
-interface LoopPlan {
+export interface LoopPlan {
   readonly owner: string;
   readonly listen: Endpoint;
   readonly upstream: Endpoint;

@@ -75,6 +75,10 @@ export class GuestRoute {
     }
     await this.#acceptLeases();
     await listenForClients(this.#vm.client, (socket) => this.forwarder.accept(socket));
+    for (const port of this.#file.otherPorts ?? []) {
+      const endpoint = { ...this.#vm.client, port };
+      await listenForClients(endpoint, (socket) => this.forwarder.accept(socket, port));
+    }
   }
 
   follow(followed: Followed | null): void {

@@ -143,3 +143,9 @@ await t.test("a stopped sandbox does not delay the mount of another", needsMount
   t.teardown(() => second.cutPower());
   await t.resolves(cutAfter(second, "mounted"));
 });
+
+await t.test("a program can open /dev/stdout and /dev/stderr", needsMount(), async (t) => {
+  const sandbox = await run([], "echo one >/dev/stdout; echo two >/dev/stderr");
+  await sandbox.ended;
+  t.same(sandbox.lines.slice(-3), ["one", "two", "exit status 0"]);
+});

@@ -11,6 +11,7 @@ import { QUICK_FAULTS, SLOW_FAULTS } from "../../../harness/record/cells.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { docker, skipWithoutDocker } from "../../support/docker.ts";
 import { inProject, latestVerdict } from "../../support/stacks.ts";
+import { protectsMiniflux } from "./protected-miniflux.ts";
 
 const FOLDER = "suites/long/applications";
 const IMAGES = ["postgres", "mariadb", "rabbitmq", "miniflux", "wordpress", "gitea", "celery"];
@@ -74,3 +75,7 @@ for (const { name, cells, control, weak = [] } of APPLICATIONS) {
     t.ok(acknowledged > 0, `${acknowledged} acknowledged writes lost`);
   });
 }
+
+await t.test("Miniflux goes on working when a host of its database is killed", options, (t) =>
+  protectsMiniflux(t, copyOf(t, "miniflux")),
+);

@@ -42,6 +42,7 @@ import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { writeSection } from "./section.ts";
+import { service } from "./service.ts";
 import { serviceTable } from "./service-table.ts";
 import { simulator } from "./simulator.ts";
 import { speed, testTime } from "./speed.ts";
@@ -111,6 +112,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   live: { title: "A cluster that stays up, `local`", measure: live },
   compose: { title: "The compose cluster", measure: compose },
+  service: { title: "A compose service as the guest", measure: service },
   stacks: { title: "Your own compose file", measure: stacks },
   "service-table": { title: "The table of services and faults", measure: serviceTable },
   limits: { title: "Distance sweeps", measure: limits },

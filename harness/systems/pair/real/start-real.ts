@@ -35,7 +35,18 @@ export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promis
 
 /** @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used */
 export async function startCompose(spec: ClusterSpec, options: RealOptions): Promise<RealPairRig> {
-  const nodes = await startPairNodes("compose", spec, options);
+  return startWithGuest(spec, options, async () => {
+    const nodes = await startPairNodes("compose", spec, options);
+    const rig = await takeOver(nodes, spec, options);
+    return { rig, nodes, copies: () => rig.topology.hosts };
+  });
+}
+
+async function takeOver(
+  nodes: Nodes,
+  spec: ClusterSpec,
+  options: RealOptions,
+): Promise<RealPairRig> {
   const rig = realRigOf(nodes, spec, options);
   try {
     // The containers may outlive a harness process that ended in the middle of an audit or a fault.

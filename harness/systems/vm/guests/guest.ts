@@ -11,12 +11,13 @@ import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { HostedProgram } from "./native/contract.ts";
+import type { ComposeService } from "./service/contract.ts";
 import type { Support } from "./support.ts";
 
 export type GuestDefinition = WasmGuest | SimulatedGuest | NativeGuest;
 
 /** Runs unmodified on the mirrored disk, outside its host's process. */
-export type NativeGuest = ProgramGuest | ImageGuest;
+export type NativeGuest = ProgramGuest | ImageGuest | ServiceGuest;
 
 /** A deterministic module, which the host's process executes. */
 export interface WasmGuest extends GuestBase {
@@ -61,6 +62,19 @@ export interface ImageGuest extends GuestBase {
   ): Pick<ImageGuest, "program" | "checkpoints" | "client" | "clientCommand">;
 }
 
+/** A service of a user's compose file. The optional members are absent until it is loaded. */
+export interface ServiceGuest extends GuestBase {
+  readonly kind: "service";
+  /** The TCP ports that switches forward, with the client's first. They depend on the options. */
+  readonly ports: readonly number[];
+  readonly program?: HostedProgram;
+  /** Absent in the controller's container too. */
+  readonly service?: ComposeService;
+  withOptions?(
+    options: Readonly<Record<string, unknown>>,
+  ): Pick<ServiceGuest, "program" | "ports" | "client" | "clientCommand">;
+}
+
 /** What every kind has. The optional members replace defaults that suit the key-value guest. */
 interface GuestBase extends Support {
   /** Also identifies the data on its volume: hosts and data folders refuse another name. */
@@ -90,7 +104,7 @@ interface GuestBase extends Support {
 }
 
 export function isNative(guest: GuestDefinition | undefined): guest is NativeGuest {
-  return guest?.kind === "program" || guest?.kind === "image";
+  return guest?.kind === "program" || guest?.kind === "image" || guest?.kind === "service";
 }
 
 /** The program that hosts start, if the guest is native and its file has been loaded. */

@@ -1,7 +1,8 @@
 /**
  * The guests, or applications, that a VM can run: the built-in ones, and those loaded from users'
  * files. A command calls `loadGuest` once with what the user typed, and all other code then calls
- * `guestOf`. A guest is a WebAssembly module, a native (unmodified) program or a disk image.
+ * `guestOf`. A guest is a WebAssembly module, a native (unmodified) program, a disk image or a
+ * compose service.
  */
 
 import { parse, resolve } from "node:path";
@@ -17,6 +18,8 @@ import { recordedNative } from "./native/definition.ts";
 import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
+import { loadServiceGuest, recordedService } from "./service/definition.ts";
+import { isService } from "./service/name.ts";
 import { sqlite } from "./sqlite.ts";
 import { erratic, uncached } from "./uncached.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm.ts";
@@ -30,6 +33,11 @@ const STAND_INS: readonly GuestDefinition[] = [uncached, erratic, checkpointed];
 export const GUEST_FILES: readonly GuestDefinition[] = [
   { ...recordedNative("./app.mjs"), summary: "your own program" },
   { ...recordedImage("vm.qcow2"), name: "./vm.qcow2", summary: "your own VM image" },
+  {
+    ...recordedService("compose.yml#db"),
+    name: "./compose.yml#db",
+    summary: "a service of your compose file",
+  },
   { ...recordedGuest("app.wasm"), name: "./app.wasm", summary: "your own WebAssembly module" },
 ];
 
@@ -51,6 +59,10 @@ export async function loadGuest(
   if (guest === undefined) return undefined;
   if (!isModulePath(guest)) return guestOf({ guest }).name;
   const path = resolve(cwd, guest);
+  if (isService(path) && !loaded.has(path)) {
+    // biome-ignore lint/style/noProcessEnv: Compose interpolates the user's environment
+    loaded.set(path, await loadServiceGuest(path, process.env));
+  }
   if (!loaded.has(path)) {
     const taken = GUESTS.map(({ name }) => name);
     const load = isImageFile(path) ? loadImageGuest : loadWasmGuest;
@@ -69,6 +81,7 @@ export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
+  if (isService(guest)) return loaded.get(guest) ?? recordedService(guest);
   if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
   if (isImageFile(guest)) return loaded.get(guest) ?? recordedImage(guest);
   if (isModulePath(guest)) return loaded.get(guest) ?? recordedGuest(guest);
@@ -99,6 +112,7 @@ export function configuredGuestOf(
   spec: LevelChoice & Pick<ClusterSpec, "options">,
 ): GuestDefinition {
   const guest = guestAtLevel(spec);
+  if (guest.kind === "service") return { ...guest, ...guest.withOptions?.(spec.options ?? {}) };
   if (guest.kind !== "image") return guest;
   return { ...guest, ...guest.withOptions?.(spec.options ?? {}, isCheckpointed(spec)) };
 }

@@ -1,11 +1,13 @@
 import { dirname, join } from "node:path";
 import type { NativeFile } from "../../../../node/ports/process-file.ts";
+import { CONTAINER_LOG } from "../../../bed/compose/agent-protocol.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
 import { programOf } from "../guests/guest.ts";
 import { nativeFileOf } from "../guests/native/host-file.ts";
 import { layerDirOf } from "../guests/native/host-layer.ts";
 import { isolate } from "../guests/native/isolation.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
+import { guestAddressOf } from "../guests/service/contract.ts";
 import type { FileBase, FileContext } from "./run-files.ts";
 
 /**
@@ -23,10 +25,13 @@ export function nativeOf(
   const runDir = dirname(base.logFile);
   const layerDir = layerDirOf(dirname(base.secretFile), name);
   const isolation = isolate(program, { layerDir, runDir, env });
-  const logFile = join(runDir, `${name}.guest.log`);
-  const host = { address: base.control.address, logFile, env, isolation };
+  const logFile =
+    base.logFile === CONTAINER_LOG ? CONTAINER_LOG : join(runDir, `${name}.guest.log`);
+  const address = guest.kind === "service" ? guestAddressOf(name) : base.control.address;
+  const host = { address, logFile, env, isolation };
   return {
     ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
+    ...(guest.kind === "service" && { isContainer: true }),
     ...(guest.kind === "image" && { imageBytes: guest.imageBytes, checkpoints: guest.checkpoints }),
   };
 }

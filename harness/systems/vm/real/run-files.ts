@@ -13,6 +13,7 @@ import { vmName } from "../../../record/by-vm.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { configuredGuestOf } from "../guests/registry.ts";
 import { guestRouteOf } from "./guest-route.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
 import { claimForGuest } from "./stored-guest.ts";
@@ -79,7 +80,7 @@ export function writeRunFiles(
     const base = { schema: 1, cluster, secretFile, control, logFile } as const;
     return [
       name,
-      switches.includes(name) ? switchFile(name, base, plan) : fileOf(name, base, context),
+      switches.includes(name) ? switchFile(name, base, context) : fileOf(name, base, context),
     ];
   });
   const processFiles = new Map(files.map(([name]) => [name, join(privateDir, `${name}.json`)]));
@@ -121,7 +122,10 @@ function identityOf(
 
 export type FileBase = Pick<HostFile, "schema" | "cluster" | "secretFile" | "control" | "logFile">;
 
-function switchFile(name: string, base: FileBase, plan: AddressPlan): SwitchFile {
+function switchFile(name: string, base: FileBase, { plan, spec }: FileContext): SwitchFile {
+  const guest = configuredGuestOf(spec);
+  const otherPorts = guest.kind === "service" ? guest.ports.slice(1) : undefined;
+  const route = guestRouteOf(name, plan);
   const vms = plan.vms.map((vm) => {
     const client = plan.clients.get(`${name}/${vm}`);
     invariant(client !== undefined, "every VM has an address at every site");
@@ -135,7 +139,7 @@ function switchFile(name: string, base: FileBase, plan: AddressPlan): SwitchFile
     trunk: trunkOf(name, plan),
     listen: listenOf(name, "lan", plan),
     vms,
-    guestRoute: guestRouteOf(name, plan),
+    guestRoute: route && { ...route, otherPorts },
   };
 }
 

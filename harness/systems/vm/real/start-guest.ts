@@ -29,6 +29,7 @@ import { withLinkLoops } from "./guest-route.ts";
 import { withCleanStop, withLayers } from "./isolated-guest.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
+import { CONTAINER_LOG } from "../../../bed/compose/agent-protocol.ts";
 
 interface Started<Whole> {
   readonly rig: Whole;
@@ -39,7 +40,9 @@ interface Started<Whole> {
 
 /** Adds the links that a guest with its own network needs. */
 export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
-  const hasRoute = isNative(configuredGuestOf(spec)) && !isCheckpointed(spec);
+  const guest = configuredGuestOf(spec);
+  if (guest.kind === "service") return withLinkLoops({ ...members, servicePort: guest.ports[0] });
+  const hasRoute = isNative(guest) && !isCheckpointed(spec);
   return hasRoute ? withLinkLoops(members) : members;
 }
 
@@ -62,17 +65,19 @@ export async function startWithGuest<Whole extends Rig>(
   const { env, signal, onProgress } = options;
   const guest = configuredGuestOf(spec);
   const program = programOf(guest);
-  if (program === undefined) return (await start()).rig;
+  if (!isNative(guest) || program === undefined) return (await start()).rig;
   if (program.folders !== undefined)
     await requireDataFits(program.folders, spec.volumeBlocks, options);
   const isImage = guest.kind === "image";
-  const version = await (isImage ? installedVersion : requireInstalled)(program, env);
+  const versionOf = guest.kind === "program" ? requireInstalled : installedVersion;
+  const version = await versionOf(program, env);
   if (isCheckpointed(spec)) requireCheckpointTools(env);
   const started = await start();
   const { nodes } = started;
   const rig = program.folders === undefined ? started.rig : isolated(started, options);
   const processor = isCheckpointed(spec) ? "tcg" : accelerator();
-  const mount = isImage ? processor : mounterHere();
+  const mounts = { image: processor, service: "loop", program: mounterHere() } as const;
+  const mount = mounts[guest.kind];
   const how = `${mount === "kvm" ? "KVM" : "emulated"}${isCheckpointed(spec) ? ", checkpointed" : ""}`;
   const shown = isImage ? `on QEMU ${version} (${how})` : version;
   const data = program.folders && { data: program.folders.dataDir };
@@ -109,8 +114,9 @@ function withFsck<Whole extends Rig>(
   path: string,
   isUnjournaled: boolean,
 ): Whole {
+  const { configDir: folder = nodes.bed.real.privateDir } = nodes.bed.platform;
   const check = async (host: string): Promise<FieldsOf<"fsck">> => {
-    const scratch = join(nodes.bed.real.privateDir, `fsck-${host}.img`);
+    const scratch = join(folder, `fsck-${host}.img`);
     const file = nodes.files.disks.get(host) ?? "";
     // A blank disk has no file before its host starts on it.
     const disk = existsSync(file) ? openFileDisk(host, file) : blankDisk(host);
@@ -151,10 +157,11 @@ async function untilServing(
   const trapped = find("trapped");
   if (trapped === undefined) return;
   const why = String(trapped["why"]);
-  const log = join(
-    nodes.bed.real.runDir,
-    `${nameOf(trapped.source, "host") ?? RECOVERY_HOST}.guest.log`,
-  );
+  const host = nameOf(trapped.source, "host") ?? RECOVERY_HOST;
+  const log =
+    nodes.bed.platform.logFileOf(host) === CONTAINER_LOG
+      ? `\`faultline logs ${host}\``
+      : join(nodes.bed.real.runDir, `${host}.guest.log`);
   const hint = why.endsWith(" is full")
     ? `Raise topology.volumeBlocks, or give ${name} less data.`
     : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;

@@ -22,7 +22,10 @@ export const NATIVE_EXCEPTIONS: Exceptions = {
     instead: "Use one VM, or --guest sqlite.",
   },
   sim: { why: "a native program needs a real kernel", instead: "Use --bed local." },
-  compose: { why: "it needs mounts that containers do not allow", instead: "Use --bed local." },
+  compose: {
+    why: "the containers do not have its files",
+    instead: "Use --bed local, or a service: --guest ./compose.yml#db.",
+  },
   ssh: {
     why: "its hosts and switches must share one clock",
     instead: "Use --bed local with the round trip of your sites.",

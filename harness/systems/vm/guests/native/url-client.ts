@@ -18,14 +18,18 @@ export function parseGuestUrl(
   return isCluster ? { problem: "must name one server: a guest is one VM" } : url;
 }
 
-export function clientOfUrl(url: ClientUrl): Pick<GuestDefinition, "client" | "clientCommand"> {
+/** @param more further settings of url-driver.ts */
+export function clientOfUrl(
+  url: ClientUrl,
+  more: { readonly loginFile?: string } = {},
+): Pick<GuestDefinition, "client" | "clientCommand"> {
   const { scheme, user, path } = url;
   const protocol = PROTOCOLS.get(scheme);
   const client = {
     module: fileURLToPath(new URL("./url-driver.js", import.meta.url)),
     export: "driver",
     operations: protocol === undefined ? null : (protocol.operations ?? []),
-    settings: { scheme, ...(user && { user }), ...(path && { path }) },
+    settings: { scheme, ...(user && { user }), ...(path && { path }), ...more },
   };
   return { client, clientCommand: (vm) => commandFor(url, vm) };
 }

@@ -1,0 +1,1 @@
+CREATE TABLE entries (id bigserial PRIMARY KEY, at timestamptz DEFAULT now());

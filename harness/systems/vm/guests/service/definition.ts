@@ -1,0 +1,101 @@
+/**
+ * Makes a guest of one service of a user's compose file (`--guest ./compose.yml#db`). The hosts'
+ * containers run the service's image, and the active one starts it on the mirrored disk.
+ */
+import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
+import type { Env } from "../../../../bed/containers/deployment.ts";
+import { HarnessError } from "../../../../support/errors.ts";
+import type { ClientUrl } from "../../../stack/setup/client-url.ts";
+import type { ServiceGuest } from "../guest.ts";
+import type { NativeProgram } from "../native/contract.ts";
+import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";
+import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
+import { supportExcept } from "../support.ts";
+import {
+  LOGIN_FILE,
+  SCRIPTS,
+  SERVICE_VARIABLE,
+  type ServiceOutline,
+  START_MS,
+} from "./contract.ts";
+import { splitService } from "./name.ts";
+
+const IN_DOCKER = {
+  why: "a service needs its container",
+  instead: "Use --bed compose. For a live cluster, use `faultline init --guest`.",
+};
+const TWO_HOSTS = {
+  why: "only the two hosts of the pair run its image",
+  instead: "Use Level 2 at one or two sites, or --guest postgres.",
+};
+
+/** Enough to check a stored run. The compose file is not read. */
+export function recordedService(guest: string): ServiceGuest {
+  return {
+    ...recordedNative(splitService(guest).name),
+    kind: "service",
+    ...supportExcept({
+      ...NATIVE_EXCEPTIONS,
+      level1: TWO_HOSTS,
+      dr: TWO_HOSTS,
+      compose: undefined,
+      local: IN_DOCKER,
+      sim: IN_DOCKER,
+      ssh: IN_DOCKER,
+    }),
+    ports: [],
+  };
+}
+
+/**
+ * The controller's container has no Docker, so the generated file describes the service to it.
+ *
+ * @throws HarnessError BAD_SCENARIO, NO_DOCKER
+ */
+export async function loadServiceGuest(guest: string, env: Env): Promise<ServiceGuest> {
+  const described = env[SERVICE_VARIABLE];
+  if (described !== undefined) return defineService(guest, JSON.parse(described) as ServiceOutline);
+  const { readService } = await import("./read-service.ts");
+  const service = await readService(guest, env);
+  return { ...defineService(guest, service.outline), service };
+}
+
+function defineService(guest: string, outline: ServiceOutline): ServiceGuest {
+  const recorded = recordedService(guest);
+  const program: NativeProgram = {
+    name: recorded.name,
+    port: 0,
+    options: { client: outline.client },
+    startTimeoutMs: START_MS,
+    command: ({ address }) => ["sh", `${SCRIPTS}/boot.sh`, DATA_DIR, address],
+  };
+  return {
+    ...recorded,
+    program,
+    withOptions({ client = outline.client }) {
+      const url = serviceUrlOf(recorded.name, String(client));
+      const ports = portsOf(outline, url);
+      return {
+        program: { ...program, ...readinessOf(url), port: ports[0] },
+        ports,
+        ...clientOfUrl(url, { loginFile: LOGIN_FILE }),
+      };
+    },
+  };
+}
+
+/** The service's TCP ports, with the client's first. */
+export function portsOf({ ports }: ServiceOutline, url: ClientUrl): readonly [number, ...number[]] {
+  const first = url.hosts[0]?.port ?? 0;
+  return [first, ...ports.filter((port) => port !== first)];
+}
+
+/** @throws HarnessError BAD_SCENARIO */
+export function serviceUrlOf(name: string, client: string): ClientUrl {
+  const url =
+    client === "" ? { problem: `is needed: ${name} declares no TCP port` } : parseGuestUrl(client);
+  if (!("problem" in url)) return url;
+  throw new HarnessError("BAD_SCENARIO", `the option client ${url.problem}`, {
+    hint: "Example: --option client=postgres://vm:5432, or tcp://vm:27017 for any protocol.",
+  });
+}

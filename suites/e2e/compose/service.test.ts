@@ -1,0 +1,40 @@
+/** The guide's example of a protected service. suites/long/services has the other cases. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import {
+  copyOfGuestbook,
+  eventually,
+  guestbookClient,
+  lostOf,
+  signThrough,
+  withProtected,
+} from "../../support/protected-stack.ts";
+
+t.setTimeout(600_000);
+
+await t.test("the guest book survives the kill of a host", { skip, timeout: 600_000 }, (t) => {
+  const folder = copyOfGuestbook(t);
+  return withProtected(t, folder, async (stack) => {
+    t.notMatch(readFileSync(join(folder, "faultline.yml"), "utf8"), "open-sesame");
+    await stack.up();
+    const active = await stack.redundant();
+    const pool = await guestbookClient(stack);
+    const rows = await signThrough(pool, () => stack.compose(`kill host-${active}`));
+    t.equal(await lostOf(pool, rows), 0, `none of ${rows.length} rows is lost`);
+    await pool.query("DELETE FROM entries");
+    t.ok(
+      await eventually(async () => (await pool.query("TABLE entries")).rowCount),
+      "app writes again",
+    );
+    await t.rejects((await guestbookClient(stack, "wrong")).query("SELECT"), { code: "28P01" });
+
+    const file = join(folder, "compose.yml");
+    writeFileSync(file, readFileSync(file, "utf8").replace("- data:", "- /more\n      - data:"));
+    await t.rejects(
+      stack.compose("run --rm -T faultline-yml-is-current"),
+      /no longer matches the service db. Changed: volumes/,
+    );
+  });
+});

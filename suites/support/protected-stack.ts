@@ -1,0 +1,164 @@
+/** A user's project with a protected service, driven by the commands of the guide. */
+import { randomBytes } from "node:crypto";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import pg from "pg";
+import type { Test } from "tap";
+import type { ClusterStatus } from "../../chaos/live/control/control.ts";
+import { findCompose } from "../../harness/bed/compose/project.ts";
+import { pause } from "../../harness/bed/process/deadline.ts";
+import { packageRoot } from "../../harness/support/package-paths.ts";
+import { faultline, waitFor } from "./command.ts";
+
+export const GUESTBOOK = join(packageRoot(), "docs/examples/guestbook");
+
+export function copyOfGuestbook(t: Test): string {
+  const folder = t.testdir();
+  cpSync(GUESTBOOK, folder, { recursive: true });
+  return folder;
+}
+
+export class ProtectedStack {
+  readonly name = `faultline-${randomBytes(5).toString("hex")}`;
+  /** Variables for Compose. */
+  readonly env: Record<string, string> = {
+    COMPOSE_FILE: "compose.yml:faultline.yml",
+    FAULTLINE_PORT: "0",
+    FAULTLINE_PORT_B: "0",
+    FAULTLINE_CONSOLE_PORT: "0",
+  };
+  readonly #folder: string;
+  readonly #program = findCompose(process.env);
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /** Runs `init` for the service `db`. `FAULTLINE_PACKAGE` names an installed package to use. */
+  async init(): Promise<string> {
+    const root = process.env["FAULTLINE_PACKAGE"];
+    const { exitCode, stdout, stderr } = await faultline(
+      "init --guest ./compose.yml#db",
+      this.#folder,
+      root,
+    ).ended;
+    if (exitCode !== 0) throw new Error(stderr);
+    return stdout;
+  }
+
+  async compose(line: string, ...more: readonly string[]): Promise<string> {
+    const [file, ...args] = await this.#program;
+    const options = { cwd: this.#folder, env: this.env, stdin: "ignore" } as const;
+    return (await execa(file, [...args, "-p", this.name, ...line.split(" "), ...more], options))
+      .stdout;
+  }
+
+  up(): Promise<string> {
+    return this.compose("up -d --wait --wait-timeout 90");
+  }
+
+  async port(service: string, inner: number): Promise<number> {
+    return Number((await this.compose(`port ${service} ${inner}`)).split(":").at(-1));
+  }
+
+  faultline(line: string): Promise<string> {
+    return this.compose(`exec -T controller faultline ${line}`);
+  }
+
+  /** Waits until the VM is redundant, and returns its active host. */
+  redundant(): Promise<string> {
+    return eventually(async () => {
+      const [vm] = (JSON.parse(await this.faultline("status --json")) as ClusterStatus).vms ?? [];
+      return vm?.redundant === true ? vm.active : null;
+    });
+  }
+}
+
+/** Protects `db` in the folder's compose.yml, and removes the project after `use`. */
+export async function withProtected(
+  t: Test,
+  folder: string,
+  use: (stack: ProtectedStack) => Promise<void>,
+): Promise<void> {
+  const stack = new ProtectedStack(folder);
+  t.match(await stack.init(), "The protected copy starts empty");
+  try {
+    await use(stack);
+  } catch (error: unknown) {
+    t.comment((await stack.compose("logs --no-log-prefix --tail 150")).replace(/^\{.*\n?/gm, ""));
+    throw error;
+  } finally {
+    await stack.compose("down -v -t 0");
+  }
+}
+
+/** As `waitFor`, for a request that fails during a failover. */
+export function eventually<Value>(read: () => Promise<Value>): Promise<NonNullable<Value>> {
+  let last: unknown = read;
+  const attempt = async (): Promise<Value | null> => {
+    const value = await read().catch((error: unknown) => {
+      last = error;
+      return null;
+    });
+    if (!value) await pause(200);
+    return value;
+  };
+  return waitFor(attempt, () => String(last));
+}
+
+/** Writes numbered rows before, during and after the fault, and returns those acknowledged. */
+export async function writeThrough(
+  write: (row: number) => Promise<unknown>,
+  fault: () => Promise<unknown>,
+): Promise<readonly number[]> {
+  const acknowledged: number[] = [];
+  const stop = new AbortController();
+  const writing = (async () => {
+    for (let row = Date.now() * 1_000; !stop.signal.aborted; row += 1)
+      await write(row).then(
+        () => acknowledged.push(row),
+        () => pause(100),
+      );
+  })();
+  const writeMore = (): Promise<boolean> => {
+    const wanted = acknowledged.length + 50;
+    return waitFor(() => acknowledged.length >= wanted);
+  };
+  try {
+    await writeMore();
+    await fault();
+    await writeMore();
+  } finally {
+    stop.abort();
+    await writing;
+  }
+  return acknowledged;
+}
+
+/** A client of the guest book's database, outside Docker. */
+export async function guestbookClient(
+  stack: ProtectedStack,
+  password = "open-sesame",
+): Promise<pg.Pool> {
+  const port = await stack.port("switch-a", 5_432);
+  const timeouts = { connectionTimeoutMillis: 5_000, query_timeout: 30_000, allowExitOnIdle: true };
+  return new pg.Pool({ host: "127.0.0.1", port, user: "postgres", password, ...timeouts }).on(
+    "error",
+    () => undefined,
+  );
+}
+
+export function signThrough(
+  pool: pg.Pool,
+  fault: () => Promise<unknown>,
+): Promise<readonly number[]> {
+  return writeThrough((row) => pool.query("INSERT INTO entries (id) VALUES ($1)", [row]), fault);
+}
+
+export async function lostOf(pool: pg.Pool, acknowledged: readonly number[]): Promise<number> {
+  const { rows } = await eventually(() =>
+    pool.query("SELECT FROM entries WHERE id = ANY($1)", [acknowledged]),
+  );
+  return acknowledged.length - rows.length;
+}
