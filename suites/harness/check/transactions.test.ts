@@ -13,12 +13,16 @@ type Micro = [string, string, number | number[] | null];
 type Call = readonly [f: string, argument: unknown, end: string, result?: unknown];
 
 /** Sequential calls, in Jepsen's JSON. */
-function check(calls: readonly Call[], options: Partial<HistoryOptions>) {
+function historyOf(calls: readonly Call[], model: HistoryOptions["model"]) {
   const events = calls.flatMap(([f, value, type, result = value], process) => [
     { process, type: "invoke", f, value },
     { process, type, f, value: result },
   ]);
-  const history = parseHistory(JSON.stringify(events), "h", options.model);
+  return parseHistory(JSON.stringify(events), "h", model);
+}
+
+function check(calls: readonly Call[], options: Partial<HistoryOptions>) {
+  const history = historyOf(calls, options.model);
   return checkHistory(history, { budgetMs: 10_000, ...options }).checks[0];
 }
 
@@ -45,6 +49,8 @@ await t.test("each anomaly fails from the level that forbids it", async (t) => {
     ["corrupt", 0, "x+1;x+2;x=1;x=2"],
     ["corrupt", 0, "x+1;x=11"],
     ["corrupt", 0, "x=7"],
+    ["corrupt", 0, "x+1 x+2;x=2"],
+    ["corrupt", 0, "x=1 x+1"],
     ["corrupt", 0, "x+1 x="],
     ["G-single", 1, "x+1 y+1;x=1 y="],
     ["G-single", 1, "?x+1 y+1;x=1 y="],
@@ -65,6 +71,21 @@ await t.test("each anomaly fails from the level that forbids it", async (t) => {
       t.match(isolated(history, { isolation }), expected, `${history} at ${isolation}`);
     }
   }
+});
+
+await t.test("a read may be stale, but the read-back holds every committed append", async (t) => {
+  const readBack = (text: string) => {
+    const history = historyOf(text.split(";").map(transaction), "list-append");
+    const last = history.operations.at(-1);
+    const operations = history.operations.map((operation) =>
+      operation === last ? { ...operation, role: "readback" as const } : operation,
+    );
+    return checkHistory({ ...history, operations }, { budgetMs: 10_000, model: "list-append" })
+      .checks[0];
+  };
+  t.match(isolated("x+1;x+2;x=1"), { verdict: "pass" });
+  t.match(readBack("x+1;x+2;x=1"), { verdict: "fail", why: /without 2, which .* had committed/ });
+  t.match(readBack("x+1;?x+2;!x+3;x=1"), { verdict: "pass" });
 });
 
 await t.test("a cycle names its steps; nothing to check is unknown", async (t) => {

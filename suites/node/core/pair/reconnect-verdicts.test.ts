@@ -48,6 +48,12 @@ const CONSEQUENCES: readonly [
   two: ReportedState,
 ][] = [
   [
+    "with two dead disks, neither host goes on",
+    { code: "disk-dead", survivor: null },
+    open("a", { diskGood: false }),
+    open("b", { diskGood: false }),
+  ],
+  [
     "hosts with different guests refuse each other, and neither goes standalone",
     { code: "other-guest", why: "a runs the guest kv and b runs sqlite", survivor: null },
     open("a"),
