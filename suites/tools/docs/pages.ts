@@ -41,6 +41,6 @@ function readmeFigures(): string {
   const tableOf = (name: string): string => readSection(name).replace(/^## .*\n+/, "");
   const cost = tableOf("mirror-price")
     .replace("| Measurement |", "| The price: PostgreSQL's throughput on the mirror |")
-    .replaceAll(/^\| (Layer|Control).*\n/gm, "");
+    .replaceAll(/^\| (Layer|Control|.*nbdkit).*\n/gm, "");
   return `${tableOf("headline")}\n\n${cost}`;
 }

@@ -68,7 +68,7 @@ async function start(root: string, runDir: string): Promise<Build> {
   const { parseClusterSpec } = (await load("chaos/plan/topology.js")) as typeof Topology;
   const { startLocal } = (await load("harness/systems/pair/real/start-real.js")) as typeof Pair;
   const { recordAudit } = (await load("chaos/run/compare-disks.js")) as typeof Audit;
-  const spec = parseClusterSpec({ guest: "postgres", failureTimeout: "3s" }, { seed: 1, level: 2 });
+  const spec = parseClusterSpec({ failureTimeout: "3s" }, { seed: 1, level: 2, guest: "postgres" });
   mkdirSync(runDir);
   const rig = await startLocal(spec, { runDir, scenario: "bench/audit", env: process.env });
   return { rig, recordAudit };
