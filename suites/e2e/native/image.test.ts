@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { sampled } from "../../support/size.ts";
 import {
   buildRedisImage,
   IMAGE_OPTIONS,
@@ -26,12 +27,13 @@ await t.test("Redis in the VM loses nothing if it syncs every write", NEEDS, asy
       .digest("hex");
   const before = digest();
   const hang = next("fault: pause-host, on: active, forMs: 4s");
-  const file = writeScenario(cwd, "all.yaml", KILL, hang, next("fault: cut-power, forMs: 500"));
+  const steps = sampled([KILL, hang, next("fault: cut-power, forMs: 500")], 2);
+  const file = writeScenario(cwd, "all.yaml", ...steps);
   const run = await runIn(cwd, `${file} --guest ./always.qcow2 ${IMAGE_OPTIONS}`);
   t.same(problemsOf(run), []);
   t.same(
     run.recovery.map(({ fault }) => fault),
-    ["restart-host", "pause-host", "cut-power"],
+    sampled(["restart-host", "pause-host", "cut-power"], 2),
   );
   t.match(
     run.checks.find(({ name }) => name === "durability"),

@@ -160,18 +160,22 @@ await t.test("SIGKILL of the harness leaves nothing, even in a stall", needsEtcd
 
 t.jobs = 2;
 await Promise.all([
-  t.test("three etcd members survive a failed disk and a power loss", needsEtcd(), async (t) => {
-    const cwd = userProject(t);
-    const steps = [
-      { atMs: 0, fault: "break-disk", on: "active", how: "write-error", forMs: 500 },
-      { when: { after: "healed" }, ...CUT },
-    ];
-    const options = { heartbeatMs: 50, electionMs: 500 };
-    writeFileSync(join(cwd, "disks.json"), JSON.stringify({ system: "etcd", options, steps }));
-    const run = await runIn(cwd, "disks.json --workload short");
-    t.same(problemsOf(run), []);
-    t.match(run.system, { notes: [/a power fault drops unflushed writes/] });
-  }),
+  fullSizeTest(
+    "three etcd members survive a failed disk and a power loss",
+    needsEtcd(),
+    async (t) => {
+      const cwd = userProject(t);
+      const steps = [
+        { atMs: 0, fault: "break-disk", on: "active", how: "write-error", forMs: 500 },
+        { when: { after: "healed" }, ...CUT },
+      ];
+      const options = { heartbeatMs: 50, electionMs: 500 };
+      writeFileSync(join(cwd, "disks.json"), JSON.stringify({ system: "etcd", options, steps }));
+      const run = await runIn(cwd, "disks.json --workload short");
+      t.same(problemsOf(run), []);
+      t.match(run.system, { notes: [/a power fault drops unflushed writes/] });
+    },
+  ),
 
   fullSizeTest("a power loss works without root, and says so", needsEtcd(), async (t) => {
     const cwd = userProject(t);

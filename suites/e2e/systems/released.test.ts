@@ -11,12 +11,12 @@ import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { sampled } from "../../support/size.ts";
+import { fullSizeTest, sampled } from "../../support/size.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
 const needsRedis = needs("redis-sentinel");
 
-await t.test("the adapter fails over without a lost write", needsRedis, async (t) => {
+await fullSizeTest("the adapter fails over without a lost write", needsRedis, async (t) => {
   const cwd = userProject(t);
   unpackInto(cwd, "f1906709/guides");
   const run = await runIn(cwd, "any/kill-primary --system ./redis-wait.mjs --workload probe");

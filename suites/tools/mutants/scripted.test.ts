@@ -6,6 +6,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { sampled } from "../../support/size.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { copyProgram, plantInto } from "./plant.ts";
 
@@ -21,6 +22,11 @@ await t.test("the named test fails with the mutant and passes without it", async
       ...options,
       env: { ...env, ...tap, FAULTLINE_TEST_SIZE: "full" },
     });
+  // The slow tier runs these suites anyway, so two controls show that the copy itself works.
+  const controlled = sampled(
+    MUTATIONS.filter(({ beyondPlans }) => beyondPlans !== undefined),
+    2,
+  );
   for (const mutation of MUTATIONS) {
     if (mutation.beyondPlans === undefined) continue;
     const { suite } = mutation.beyondPlans;
@@ -28,6 +34,7 @@ await t.test("the named test fails with the mutant and passes without it", async
     const { exitCode, stdout } = await run(suite, { TAP_BAIL: "1" }).finally(undo);
     t.equal(exitCode, 1, mutation.name);
     t.match(stdout, /^ *not ok /m);
+    if (!controlled.includes(mutation)) continue;
     const failed = [...stdout.matchAll(/^# Subtest: (.*)$/gm)].at(-1)?.[1] ?? "";
     const control = await run(suite, { TAP_GREP: `/^${failed.replaceAll(/[^\w ]/g, ".")}$/` });
     const hasRun = control.stdout.includes(` - ${failed} # time=`);

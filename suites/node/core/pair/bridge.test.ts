@@ -3,6 +3,7 @@
  * The scenarios are simulated, with host a active. The rules are in docs/internals/protocol/switch.md.
  */
 import t from "tap";
+import { sampled } from "../../../support/size.ts";
 import { run } from "./health/run.ts";
 
 const CUT = { atMs: 0, fault: "blackhole-link", on: "a", channels: ["lan"], forMs: 2_500 };
@@ -32,7 +33,7 @@ await t.test("clients leave a link that is too slow but never silent", async (t)
 });
 
 await t.test("either A-link can fail under the bridge", async (t) => {
-  for (const link of ["alink0", "alink1"]) {
+  for (const link of sampled(["alink0", "alink1"], 1)) {
     const { problems } = await runNative([CUT, { ...CUT, atMs: 500, channels: [link] }]);
     t.same(problems, [], link);
   }
@@ -44,7 +45,7 @@ await t.test("the bridge opens again after the peer has reconnected", async (t) 
 });
 
 await t.test("the bridge works while the disk of either host is out", async (t) => {
-  for (const on of ["b", "a"]) {
+  for (const on of sampled(["a", "b"], 1)) {
     const disk = { atMs: 0, fault: "break-disk", on, forMs: 2_500 };
     t.same((await runNative([disk, { ...CUT, atMs: 300, forMs: 4_000 }])).problems, [], on);
   }
@@ -74,7 +75,7 @@ await t.test("a bridge opens between sites that are far apart", async (t) => {
 });
 
 await t.test("the peer takes over from a bridged host that it no longer reaches", async (t) => {
-  for (const channels of [["alink", "mgmt"], ["alink"]]) {
+  for (const channels of sampled([["alink"], ["alink", "mgmt"]], 1)) {
     const steps = [
       { ...CUT, forMs: 5_000 },
       { ...CUT, atMs: 500, channels, forMs: 4_500 },

@@ -44,7 +44,7 @@ const FAILURES = [
 ] as const;
 
 for (const frame of sampled(FRAMES, 1)) {
-  for (const [part, fault, expect] of FAILURES) {
+  for (const [part, fault, expect] of sampled(FAILURES, 3)) {
     await t.test(`the loss of ${part} at the frame ${frame}`, async (t) => {
       const steps = [SWAP, { ...fault, atMs: timeOf(frame), forMs: 800 }];
       t.same((await run(steps, { ...SETTINGS, expect })).problems, []);
