@@ -16,6 +16,22 @@ const SLOW_IN_SUM = [
   ...["node/core", "node/io", "node/machine", "node/route"],
 ];
 
+/** The protocol's fast rule tests, which are quick although the rest of node/core is slow. */
+const QUICK_RULES = Object.entries({
+  disk: ["bitmap", "unreadable-metadata"],
+  dr: ["wan"],
+  pair: ["elected-alone", "reconnect", "reconnect-verdicts", "stale-quorum", "unanswered-claim"],
+  "pair/guest-disk": ["rules"],
+  "pair/health": ["disk-return"],
+  "pair/host": ["exactly-once"],
+  "pair/lockstep": ["halted-standby", "idle-client", "lost-handover", "unflushed-output"],
+  "pair/operator": ["forced-peer"],
+  "pair/resync": ["checksum-pace", "epoch-order", "torn-blocks"],
+  pool: ["claims", "fencing", "programs"],
+  quorum: ["confirmation", "service"],
+  switch: ["stream-continuity", "switch", "trunk"],
+}).flatMap(([folder, names]) => names.map((name) => `node/core/${folder}/${name}.test.ts`));
+
 const isIn = (folders, file) => folders.some((folder) => file.startsWith(`${folder}/`));
 
 const TIERS = ["quick", "slow", "package", "long", "applications"];
@@ -25,7 +41,7 @@ export function tierOf(file) {
   if (file.startsWith("long/applications/")) return "applications";
   if (file.startsWith("long/")) return "long";
   if (file.startsWith("project/package/")) return "package";
-  if (file.includes("/quick/")) return "quick";
+  if (file.includes("/quick/") || QUICK_RULES.includes(file)) return "quick";
   if (file.includes("/slow/")) return "slow";
   return isIn([...SLOW, ...SLOW_IN_SUM], file) ? "slow" : "quick";
 }
