@@ -84,6 +84,7 @@ export async function withProtected(
   const stack = new ProtectedStack(folder);
   t.match(await stack.init(), "The protected copy starts empty");
   try {
+    await stack.compose("build controller");
     await use(stack);
   } catch (error: unknown) {
     t.comment((await stack.compose("logs --no-log-prefix --tail 150")).replace(/^\{.*\n?/gm, ""));

@@ -82,35 +82,47 @@ async function isObserved(t: Test, stack: ProtectedStack): Promise<void> {
   );
 }
 
-await t.test("no row is lost through kills, a failed disk, and down and up", options, async (t) => {
-  const folder = copyOfGuestbook(t);
-  const file = join(folder, "compose.yml");
-  const hook = "- ./hang.sh:/docker-entrypoint-initdb.d/hang.sh:ro\n      - data:";
-  writeFileSync(file, readFileSync(file, "utf8").replace("- data:", hook));
-  writeFileSync(join(folder, "hang.sh"), "");
-  await withProtected(t, folder, async (stack) => {
-    await interruptsSetUp(t, stack, folder);
-    const rows = await survivesFaults(t, stack);
-    await stack.compose("down");
-    await stack.up();
-    const pool = await guestbookClient(stack);
-    t.equal(await lostOf(pool, rows), 0, `down and up: none of ${rows.length} rows is lost`);
-    await isObserved(t, stack);
-  });
-});
+await t.test(
+  "no row is lost through kills, a failed disk, and down and up",
+  { ...options },
+  async (t) => {
+    const folder = copyOfGuestbook(t);
+    const file = join(folder, "compose.yml");
+    const hook = "- ./hang.sh:/docker-entrypoint-initdb.d/hang.sh:ro\n      - data:";
+    writeFileSync(file, readFileSync(file, "utf8").replace("- data:", hook));
+    writeFileSync(join(folder, "hang.sh"), "");
+    await withProtected(t, folder, async (stack) => {
+      await interruptsSetUp(t, stack, folder);
+      const rows = await survivesFaults(t, stack);
+      await stack.compose("down");
+      await stack.up();
+      const pool = await guestbookClient(stack);
+      t.equal(await lostOf(pool, rows), 0, `down and up: none of ${rows.length} rows is lost`);
+      await isObserved(t, stack);
+    });
+  },
+);
 
-await t.test("the control loses rows, and down -v spares the user's volume", options, async (t) => {
-  await withProtected(t, copyOfGuestbook(t), async (stack) => {
-    await stack.compose("-f compose.yml create db");
-    stack.env["FSYNC"] = "off";
-    await stack.up();
-    const active = await stack.redundant();
-    const pool = await guestbookClient(stack);
-    const unsynced = await signThrough(pool, () => stack.compose(`kill host-${active}`));
-    const lost = await lostOf(pool, unsynced);
-    t.ok(lost > 0, `the control with fsync=off loses ${lost} of ${unsynced.length} rows`);
-    await stack.compose("down -v -t 0");
-    t.equal(await resourcesOf(stack.name), `${stack.name}_data`, "only the user's volume is left");
-    await docker("volume", "rm", "-f", `${stack.name}_data`);
-  });
-});
+await t.test(
+  "the control loses rows, and down -v spares the user's volume",
+  { ...options },
+  async (t) => {
+    await withProtected(t, copyOfGuestbook(t), async (stack) => {
+      await stack.compose("-f compose.yml create db");
+      stack.env["FSYNC"] = "off";
+      await stack.up();
+      const active = await stack.redundant();
+      const pool = await guestbookClient(stack);
+      const unsynced = await signThrough(pool, () => stack.compose(`kill host-${active}`));
+      const lost = await lostOf(pool, unsynced);
+      t.ok(lost > 0, `the control with fsync=off loses ${lost} of ${unsynced.length} rows`);
+      await stack.compose("down -v -t 0");
+      t.equal(
+        await resourcesOf(stack.name),
+        `${stack.name}_data`,
+        "only the user's volume is left",
+      );
+      await docker("volume", "rm", "-f", `${stack.name}_data`);
+    });
+  },
+);

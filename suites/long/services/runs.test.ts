@@ -23,7 +23,7 @@ secrets: { password: { file: ./password } }`,
   "tell.sh": 'echo "it is $POSTGRES_PASSWORD"',
 };
 
-await t.test("run fails with fsync=off, and records no secret", options, async (t) => {
+await t.test("run fails with fsync=off, and records no secret", { ...options }, async (t) => {
   const cwd = t.testdir(UNSAFE);
   const line = "run level2/kill-active --guest ./compose.yml#db --option client=postgres://vm";
   const { exitCode, stdout, stderr } = await faultline(line, cwd, process.env["FAULTLINE_PACKAGE"])
@@ -38,7 +38,7 @@ await t.test("run fails with fsync=off, and records no secret", options, async (
   t.notOk(record.includes("open-sesame"));
 });
 
-await t.test("startCluster runs the service through a failover", options, async (t) => {
+await t.test("startCluster runs the service through a failover", { ...options }, async (t) => {
   const cluster = await startCluster({ guest: `${GUESTBOOK}/compose.yml#db`, out: t.testdir() });
   try {
     await cluster.load("short");
