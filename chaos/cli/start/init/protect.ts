@@ -1,11 +1,10 @@
 /** `faultline init --guest ./compose.yml#db`: writes faultline.yml beside the compose file. */
-import { lstatSync, renameSync, writeFileSync } from "node:fs";
+import { lstatSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
 import { quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { contentOf } from "../../../../harness/systems/stack/file/sources.ts";
 import type { ComposeService } from "../../../../harness/systems/vm/guests/service/contract.ts";
 import { portsOf, serviceUrlOf } from "../../../../harness/systems/vm/guests/service/definition.ts";
 import { LIMITS } from "../../../../harness/systems/vm/guests/service/host-service.ts";
@@ -71,7 +70,7 @@ export async function protectCommand(
 /** Replaces only a file that starts with the same title. */
 function write(path: string, title: string, rest: string): "created" | "updated" {
   const exists = lstatSync(path, { throwIfNoEntry: false }) !== undefined;
-  if (exists && !contentOf(path).startsWith(title.trimEnd()))
+  if (exists && !startsWith(path, title.trimEnd()))
     throw new UsageError(
       `${path} exists, and was not written for this service`,
       "Move it away. A project has one protected service.",
@@ -84,6 +83,14 @@ function write(path: string, title: string, rest: string): "created" | "updated"
     throw new UsageError(`cannot write ${path}: ${reasonOf(error)}`, "Make its folder writable.");
   }
   return exists ? "updated" : "created";
+}
+
+function startsWith(path: string, text: string): boolean {
+  try {
+    return lstatSync(path).isFile() && readFileSync(path, "utf8").startsWith(text);
+  } catch {
+    return false;
+  }
 }
 
 function notesOn({ name, settings, launch }: ComposeService): readonly string[] {
