@@ -6,6 +6,7 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
+import { describeGoals } from "./question.ts";
 import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
 import { floored } from "./units.ts";
 
@@ -36,7 +37,7 @@ export function describeDistance(rttMs: number, scale: Scale): string {
 
 /** The limit of each level, in one sentence. */
 export function describeLimits(findings: Findings): string {
-  const goals = findings.objectives.map(({ text }) => text).join(" and ");
+  const goals = describeGoals(findings.objectives.map(({ text }) => text));
   const clauses = findings.curves.map(
     (curve) => `${subjectOf(curve.level, findings.sweep)} ${clause(curve, findings)}`,
   );

@@ -15,6 +15,7 @@ const DECISIVE = [
   "--guest",
   "--base-latency",
   "--flush",
+  "--value-bytes",
   "--route-factor",
   "--bandwidth",
   "--loss",
@@ -22,8 +23,14 @@ const DECISIVE = [
   "--rate",
 ];
 
-export function assumptionsOf({ assumptions = [...FIXED_IN_OLDER_SWEEPS] }: Sweep): Assumption[] {
-  return assumptions;
+const OF_THE_PAIR = ["--base-latency", "--data-size", "--failure-timeout", "--boot-ms"];
+
+export function assumptionsOf({
+  assumptions = [...FIXED_IN_OLDER_SWEEPS],
+  levels,
+}: Sweep): Assumption[] {
+  // A question about a recovery site alone starts no pair.
+  return assumptions.filter(({ flag = "" }) => levels.length > 0 || !OF_THE_PAIR.includes(flag));
 }
 
 /** One paragraph. The user knows what they typed, so it has only defaults. */

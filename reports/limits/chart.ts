@@ -2,12 +2,14 @@
  * Draws the chart of a distance sweep (`faultline limits`) as SVG. Each objective gets a panel that
  * plots its metric against the round trip, with a line for each protection level.
  */
+
 import * as Plot from "@observablehq/plot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
 import { describeAsGiven, describeDistance, distanceOfRtt } from "./answer.ts";
 import type { Findings, Interval } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
+import { lagPanels } from "./lag-chart.ts";
 import { type Metric, nameOf, type Objective } from "./objective.ts";
 import { askedRtt, isOnMeasuredAxis } from "./sweep.ts";
 
@@ -50,6 +52,7 @@ export function renderChart(findings: Findings): string {
     panel({ findings, objective, colours: ON_WHITE }),
   );
   if (findings.dr.length > 0) plots.push(drPanel(findings, ON_WHITE, PANEL_HEIGHT));
+  plots.push(...lagPanels(findings, ON_WHITE, PANEL_HEIGHT).map(({ plot }) => plot));
   const panels = plots.map((plot, index) => {
     const { markup } = svg({ width: WIDTH, ...plot });
     return `<g transform="translate(0,${index * PANEL_HEIGHT})">${markup}</g>`;
@@ -126,7 +129,7 @@ export function panel(of: Panel): Plot.PlotOptions {
 function unitOf(metric: Metric, max: number): Plot.ScaleOptions {
   if ("isInMegabytes" in metric) return { label: nameOf(metric) };
   if (metric.kind === "throughput" || (metric.kind !== "resync" && max < 100_000))
-    return { label: `${nameOf(metric)} (${metric.kind === "throughput" ? "writes/s" : "ms"})` };
+    return { label: `${nameOf(metric)} (${metric.kind === "throughput" ? "per second" : "ms"})` };
   const unit = max < HOUR_MS ? { name: "s", ms: 1_000 } : { name: "h", ms: HOUR_MS };
   return {
     label: `${nameOf(metric)} (${unit.name})`,

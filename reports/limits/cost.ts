@@ -44,7 +44,10 @@ function tailNameOf(costs: readonly Cost[], sweep: Sweep): string {
     return "+ change in queues";
   if (isMixed(sweep)) return "+ more trips, waits";
   if (sweep.isImpaired === true) return "+ jitter, loss, waits";
-  if (!sweep.measurements.some(({ openLoop }) => openLoop)) return "+ other waits";
+  const isLoaded =
+    costs.some(({ clients = 1 }) => clients > 1) ||
+    sweep.measurements.some((point) => (point.model ?? point).openLoop);
+  if (!isLoaded) return "+ other waits";
   return sweep.isDatabase === true ? "+ waits for the log" : "+ waits under load";
 }
 
@@ -78,8 +81,10 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
   const costs = curves.flatMap(({ cost, level }) => (cost ? { ...cost, level } : []));
   const [first] = costs;
   if (first === undefined) return [];
-  const titleOf = ({ metric, rttMs }: Cost): string =>
-    nameOf(metric) + (askedRtt(sweep) === null ? ` at ${describeAsGiven(rttMs, sweep)}` : "");
+  const titleOf = ({ metric, rttMs, clients = 1 }: Cost): string =>
+    nameOf(metric) +
+    (clients > 1 ? `, ${clients} clients` : "") +
+    (askedRtt(sweep) === null ? ` at ${describeAsGiven(rttMs, sweep)}` : "");
   const isShared = costs.every((cost) => titleOf(cost) === titleOf(first));
   const row = (name: string, cell: (cost: (typeof costs)[number]) => string): string[] => [
     name,

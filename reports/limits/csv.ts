@@ -39,7 +39,13 @@ const REQUEST_COLUMNS: typeof COLUMNS = {
   request_p99_ms: (point) => point.requestMs?.p99 ?? null,
 };
 
-export function renderLimitsCsv({ sweep, curves, dr, objectives }: Findings): string {
+export function renderLimitsCsv({ sweep, curves, dr, objectives, recovery }: Findings): string {
+  if (curves.length === 0 && recovery !== undefined) {
+    const samples = recovery.timeline.map(
+      ({ atMs, load, lagMs }) => `${atMs},${load},${lagMs}\r\n`,
+    );
+    return `at_ms,peak_bytes_per_s,lag_ms\r\n${samples.join("")}`;
+  }
   const columns: typeof COLUMNS = {
     ...COLUMNS,
     ...(dr.length === 0 ? {} : DR_COLUMNS),

@@ -46,19 +46,23 @@ export interface Cost {
   readonly budgetMs: number | null;
   /** What the clients saw in this bed. */
   readonly observedMs: number | null;
+  /** Set if it is the time under the clients of a throughput objective. */
+  readonly clients?: number;
   /** The queue grew without end, so the tail and the total hold only for the length of the test. */
   readonly isSaturated?: boolean;
   /** The same for a base that was sampled. */
   readonly isSaturatedWithoutDistance?: boolean;
 }
 
-/** What `--rate` asks of a connection pool, and what a row lock allows. */
+/** What the load asks of a connection pool, and what a row lock allows. */
 export interface Concurrency {
   /** The mean number of requests in flight. */
   readonly inFlight: number;
   readonly inFlightWithoutDistance: number;
   /** The most updates of one row. Null for a load without writes. */
   readonly hotRowPerSecond: number | null;
+  /** The commits a second that were asked for, and the fewest rows that can take them. */
+  readonly spread?: { readonly commitsPerSecond: number; readonly rows: number };
 }
 
 export interface Line {
@@ -113,7 +117,7 @@ export interface Judgement {
 }
 
 /** The parts of the question that have an answer of their own. The disks are part of the latency. */
-export type Question = "latency" | "bandwidth" | "resync";
+export type Question = "latency" | "throughput" | "bandwidth" | "resync";
 
 /** The usual reasons for an undecided answer, by their code. */
 export const DOUBTS = {
@@ -133,6 +137,8 @@ export const DOUBTS = {
   stalls: "Toxiproxy makes a lost packet cost more than TCP does",
   firewall: "lost packets cost more across the distance than this bed can show",
   tail: "it depends on how often real TCP waits for a lost packet",
+  size: "the size of a write is only assumed",
+  burst: "a sample is long enough to hide a burst that misses it",
   missing: "not measured",
 } as const;
 export type Doubt = keyof typeof DOUBTS;
@@ -164,6 +170,8 @@ export interface Point extends Omit<Measurement, "level" | "writesPerSecondAt32"
   readonly meets: boolean | null;
   /** Unlike `meets`, it allows for sampling error. */
   readonly answer: Answer | null;
+  /** On the DR curve under a stated load. Its lag and loss then come from this estimate. */
+  readonly lag?: Lag | null;
 }
 
 export interface Limit {
@@ -205,6 +213,8 @@ export interface Curve {
     readonly metric: Metric;
     readonly value: number;
     readonly withoutDistance: number;
+    /** The mean time of a request under these clients. */
+    readonly requestMs: number;
   };
   /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
   readonly obstacle?: Judgement;
@@ -220,8 +230,47 @@ export interface Curve {
   readonly marginal: boolean;
 }
 
+/** How far a recovery site falls behind under the load. Rates are bytes a second on the wire. */
+export interface Lag {
+  readonly rttMs: number;
+  /** Null if the lag keeps growing. */
+  readonly worstMs: number | null;
+  readonly p95Ms: number | null;
+  /** For a recording: when the lag is worst, and since when the copy is behind by then. */
+  readonly worstAt?: string;
+  readonly behindSince?: string;
+  /** The most bytes that wait for the link. */
+  readonly backlogBytes: number | null;
+  /** The load's mean. */
+  readonly needed: number;
+  /** What the copy can send, and what sets that. */
+  readonly capacity: number;
+  readonly limitedBy: "bandwidth" | "loss" | "window";
+}
+
+/** The highest load and lag in a part of the time. */
+export interface LagSample {
+  readonly atMs: number;
+  readonly load: number;
+  readonly lagMs: number;
+}
+
+/** The recovery site at the farthest distance that was asked about. */
+export interface Recovery {
+  /** Null if the load's bytes are not known. */
+  readonly lag: Lag | null;
+  /** Null without an objective for `rpo`. */
+  readonly decision: Decision | null;
+  readonly boundMs?: number;
+  /** The slowest link that gets a yes, in bytes a second. Null if none does. */
+  readonly leastBandwidth: number | null;
+  readonly timeline: readonly LagSample[];
+}
+
 export interface Findings {
+  readonly recovery?: Recovery;
   readonly sweep: Sweep;
+  /** Those of the mirrored pair. */
   readonly objectives: readonly Objective[];
   readonly curves: readonly Curve[];
   /** Empty without `--with-dr`. Objectives do not apply to these points. */

@@ -2,10 +2,12 @@
  * Writes the first lines of a `faultline limits` report, such as "365 km: yes", with the margin and
  * the objective that fails first.
  */
+
 import { describeAsGiven, describeAtMost, describeLimits } from "./answer.ts";
 import { describeCost } from "./cost.ts";
 import type { Answer, Curve, Findings, Judgement } from "./curves.ts";
 import { nameOf, type Objective } from "./objective.ts";
+import { describeRecovery } from "./recovery.ts";
 import { askedRtt, bedSourceOf, subjectOf } from "./sweep.ts";
 import { describeLatency, describeTime } from "./units.ts";
 
@@ -15,20 +17,29 @@ export function answerAt({ decision }: Curve): Answer {
 
 /** For one distance, the answer there. For several, the limit. */
 export function answerOf(findings: Findings): string {
-  const { sweep, curves } = findings;
-  const asked = askedRtt(sweep);
-  if (asked === null) return describeLimits(findings);
-  const [only, other] = new Set(curves.map(answerAt));
+  const { sweep, curves, recovery, objectives } = findings;
+  const where = describeAsGiven(Math.max(0, ...sweep.rttsMs), sweep);
+  const copy = recovery?.decision?.answer;
+  if (askedRtt(sweep) === null && curves.length > 0)
+    return (
+      describeLimits(findings) +
+      (copy === undefined ? "" : ` A recovery site at ${where}: ${copy}.`)
+    );
+  const [only = "undecided", other] = new Set([...curves.map(answerAt), ...(copy ? [copy] : [])]);
   const each = curves.map((curve) => `${answerAt(curve)} at ${subjectOf(curve.level, sweep)}`);
-  return `${describeAsGiven(asked, sweep)}: ${other === undefined ? only : each.join(", ")}`;
+  if (copy !== undefined) each.push(`${copy} for a recovery site`);
+  const scope =
+    only === "yes" && curves.length > 0 && objectives.length === 0 ? " for bandwidth" : "";
+  return `${where}: ${other === undefined ? only + scope : each.join(", ")}`;
 }
 
 /** A paragraph for each level that has something to add to the answer. */
 export function reasonsOf(findings: Findings): readonly string[] {
-  return findings.curves.flatMap((curve) => {
+  const reasons = findings.curves.flatMap((curve) => {
     const reason = reasonOf(curve, findings);
     return reason === "" ? [] : `${subjectOf(curve.level, findings.sweep)}: ${reason}`;
   });
+  return [...reasons, describeRecovery(findings)].filter(Boolean);
 }
 
 export function reasonOf(curve: Curve, findings: Findings): string {
@@ -67,6 +78,8 @@ function describePlan({ decision, limit, planRttMs = 0 }: Curve, { sweep }: Find
 function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): string {
   const { answer, estimate, why, objective: text } = judgement;
   if (judgement.isSaturated === true) return `the application is saturated: ${why}.`;
+  if (answer === "yes" && estimate === null)
+    return "the link carries the load's peak. A shorter burst can still make writes wait.";
   const objective = objectives.find((known) => known.text === text);
   if (
     objective === undefined ||
@@ -84,6 +97,8 @@ function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): 
   const value = `${isObserved ? `was ${sweep.guest?.isEmulated ? "an" : "a"} ${bedSourceOf(sweep)}` : "is an estimated"} ${amount(estimate.value)}`;
   if (answer === "undecided")
     return `${nameOf(metric)} ${value} (${range}), against ${amount(bound)}. Undecided: ${why}.`;
+  if (!estimate.isBounded && estimate.low === estimate.high)
+    return `${nameOf(metric)} is at best ${amount(estimate.value)}, against ${amount(bound)}.`;
   const side = estimate.value > bound ? "over" : "under";
   return `${nameOf(metric)} ${value}, ${amount(Math.abs(estimate.value - bound))} ${side} the ${amount(bound)} objective.`;
 }

@@ -5,20 +5,28 @@
 
 import { describeDistance } from "./answer.ts";
 import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
-import type { Findings } from "./curves.ts";
-import { bedSourceOf, DR_WRITES_PER_SECOND, type Sweep } from "./sweep.ts";
+import type { Findings, Point } from "./curves.ts";
+import { bedSourceOf, DR_WRITES_PER_SECOND, isProbeLoad, type Sweep } from "./sweep.ts";
 
 export const DR_TITLE = "DR: the pair at one site, an asynchronous copy at the distance";
 
-export const DR_LEGEND =
+const PROBE_LEGEND =
   `DR lag and loss are at ${DR_WRITES_PER_SECOND} writes/s. The loss is that of one disaster ` +
   "per point, and its downtime assumes an operator who fails over at once. " +
   "Divergent: the most blocks in which the copies differed.";
 
+export function drLegendOf(sweep: Sweep): string {
+  return isProbeLoad(sweep)
+    ? PROBE_LEGEND
+    : "DR lag and loss are estimated for your load, and the loss is that of the worst moment. The downtime assumes an operator who fails over at once.";
+}
+
 export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
   return [
     ...columnsOf(sweep).slice(0, 3),
-    group("lag ms", { p95: (point) => whole(point.dr?.lagP95Ms ?? null) }),
+    group("lag ms", {
+      p95: (point) => (point.lag?.worstMs === null ? "grows" : whole(point.dr?.lagP95Ms ?? null)),
+    }),
     group("lost", {
       writes: (point) => whole(point.lostWrites),
       ms: (point) => whole(point.dr?.rpoMs ?? null),
@@ -38,14 +46,22 @@ export function describeTradeOff({ sweep, curves: [curve], dr }: Findings): stri
   );
   const far = dr.findLast((point) => point.usable && point.lostWrites !== null);
   const mirrored = curve?.points.find((point) => point.setRttMs === far?.setRttMs);
-  if (far === undefined || mirrored?.usable !== true || mirrored.lostWrites === null)
+  if (
+    far === undefined ||
+    far.writeMs.p50 === null ||
+    mirrored?.writeMs.p50 === null ||
+    mirrored?.usable !== true ||
+    mirrored.lostWrites === null
+  )
     return problems.join(" ");
-  const slow = `${mirrored.writeMs.p50?.toFixed(1)} ms`;
-  const fast = `${far.writeMs.p50?.toFixed(1)} ms`;
+  const typical = ({ requestMs, writeMs }: Point): string =>
+    `${(requestMs ?? writeMs).p50?.toFixed(1)} ms`;
+  const slow = typical(mirrored);
+  const fast = typical(far);
   return [
-    `At ${describeDistance(far.setRttMs, sweep)} a ${bedSourceOf(sweep)} write took ${slow} (p50) with synchronous`,
+    `At ${describeDistance(far.setRttMs, sweep)} a ${bedSourceOf(sweep)} ${far.requestMs ? "request" : "write"} took ${slow} (p50) with synchronous`,
     `Level ${curve?.level} and ${fast} with DR. Acknowledged writes lost with the site:`,
-    `${mirrored.lostWrites} and ${far.lostWrites}.`,
+    `${mirrored.lostWrites} and ${far.lag ? "up to " : ""}${far.lostWrites}.`,
     ...problems,
   ].join(" ");
 }

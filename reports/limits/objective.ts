@@ -7,6 +7,8 @@ export type Metric =
   | { readonly kind: Timed; readonly percentile: number; readonly isMean?: true }
   | { readonly kind: "throughput"; readonly inFlight: number; readonly isInMegabytes?: true }
   | { readonly kind: "downtime" }
+  /** The worst lag of a recovery site. */
+  | { readonly kind: "rpo" }
   /** The first copy of `--data-size`. */
   | { readonly kind: "resync" };
 
@@ -22,7 +24,8 @@ export interface Objective {
 }
 
 export function nameOf(metric: Metric): string {
-  if (metric.kind === "downtime" || metric.kind === "resync") return metric.kind;
+  if (metric.kind === "downtime" || metric.kind === "resync" || metric.kind === "rpo")
+    return metric.kind;
   if (metric.kind === "throughput")
     return `throughput@${metric.inFlight}${metric.isInMegabytes ? " in MB/s" : ""}`;
   return `${metric.kind} ${metric.isMean ? "avg" : `p${metric.percentile}`}`;
@@ -30,4 +33,13 @@ export function nameOf(metric: Metric): string {
 
 export function meanOf(kind: Timed): LatencyMetric {
   return { kind, percentile: 50, isMean: true };
+}
+
+/** The objectives of the mirrored pair. The others are those of a recovery site. */
+export function ofMirror(objectives: readonly Objective[]): readonly Objective[] {
+  return objectives.filter(({ metric }) => metric.kind !== "rpo");
+}
+
+export function isOnlyRecovery(objectives: readonly Objective[]): boolean {
+  return objectives.length > 0 && ofMirror(objectives).length === 0;
 }

@@ -23,40 +23,65 @@ import { partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
-import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { fourAnswersOf, loadAnswersOf, TONES } from "./four-answers.ts";
+import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
+import { lagPanels } from "./lag-chart.ts";
+import { describeGoals, describeLoad, describeNeeds } from "./question.ts";
+import { describeLagMethod, describeRecovery, recoveryFactsOf } from "./recovery.ts";
 import { siteLossOf } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
+import { loadAnswersOf, summaryFactsOf, TONES } from "./summary.ts";
 import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 import { warningsOf } from "./warnings.ts";
 
-function questionOf({ sweep, objectives }: Findings): string {
+function questionOf({ sweep }: Findings): string {
   const asked = askedRtt(sweep);
-  const goals = objectives.map(({ text }) => text).join(" and ");
+  const goals = describeGoals(sweep.objectives);
   const given = sweep.isImpaired === true ? ` With ${sweep.conditions.join(", ")}.` : "";
   const link = sweep.understood === undefined ? given : ` ${sweep.understood}`;
-  const request = (sweep.request === undefined ? "" : ` A request is: ${sweep.request}.`) + link;
+  const asks =
+    describeLoad(sweep) || (sweep.request === undefined ? "" : `A request is: ${sweep.request}.`);
+  const request = ` ${asks}`.trimEnd() + link;
   const rate = sweep.measurements[0]?.openLoop?.perSecond;
-  const load = rate === undefined ? "" : ` at ${rate} a second`;
-  if (asked === null) return `How far apart can two sites be and meet ${goals}${load}?${request}`;
-  return `Can two sites ${describeAsGiven(asked, sweep)} apart meet ${goals}${load}?${request}`;
+  const load = rate === undefined || sweep.basis?.load ? "" : ` at ${rate} a second`;
+  if (asked === null)
+    return `How far apart can two sites be and ${sweep.objectives.length === 0 ? "have" : "meet"} ${goals}${load}?${request}`;
+  return `Can two sites ${describeAsGiven(asked, sweep)} apart ${sweep.objectives.length === 0 ? "have" : "meet"} ${goals}${load}?${request}`;
 }
 
 /** Names the application, the test bed and the date. Older sweeps have no date. */
-function originOf({ system, guest, conditions, bed, startedAt, isDatabase }: Sweep): string {
+function originOf({
+  system,
+  guest,
+  conditions,
+  bed,
+  startedAt,
+  isDatabase,
+  basis,
+  levels,
+}: Sweep): string {
   const named = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
   const inVm = isDatabase === true ? "a model of an ordinary database with one log" : named;
   const application =
     system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
   const date =
     startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
+  if (levels.length === 0) return `An asynchronous copy at a recovery site. Calculated${date}.`;
+  if (basis?.load?.isBytesOnly === true) return `A disk on the mirrored pair. Calculated${date}.`;
   return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
 }
 
 function notMeasured(sweep: Sweep): readonly string[] {
   const link = sweep.isImpaired === true ? "" : "jitter, packet loss, ";
-  const isLoaded = sweep.measurements.some(({ openLoop }) => openLoop !== undefined);
+  const load = sweep.basis?.load;
+  if (load?.isBytesOnly === true || sweep.levels.length === 0)
+    return [
+      "The load at other times, and its growth.",
+      "Other traffic on the link.",
+      "A vendor's product, which may compress, or keep a journal of every write.",
+    ];
+  const isLoaded =
+    (load?.clients ?? 1) > 1 || sweep.measurements.some((point) => (point.model ?? point).openLoop);
   const emulated = [
     isSimulated(sweep.bed) || (sweep.basis?.source ?? "measured") !== "measured"
       ? "Your hardware: its time is an input, and its processors are taken to keep up."
@@ -75,7 +100,10 @@ function notMeasured(sweep: Sweep): readonly string[] {
       ? ["Whole requests: each sequential write or query adds its own delay (--request)."]
       : []),
     ...(isLoaded && sweep.isDatabase === true
-      ? ["Row locks and a full connection pool: no request waited for either."]
+      ? [
+          "Row locks and a full connection pool: no request waited for either.",
+          "A database's own standby, which overlaps its commits (--system postgres).",
+        ]
       : []),
     ...(isLoaded ? [] : ["Load: one client ran at a time, so nothing queued (--rate)."]),
     sweep.measurements.some(({ downtimeMs }) => downtimeMs !== null)
@@ -96,16 +124,17 @@ const THEME: Palette = {
   objective: "var(--red)",
   background: "var(--panel)",
 };
-const CHART = { widthMax: 720, height: 280 } as const;
+const CHART = { widthMax: 720, height: 280, overTimeHeight: 200 } as const;
 /** More would not fit on the sheet. */
 const WARNINGS_MAX = 4;
 
 export function renderLimitsPage(findings: Findings): string {
   const { sweep, curves } = findings;
-  const isDirect = askedRtt(sweep) !== null;
+  const isDirect = askedRtt(sweep) !== null || curves.length === 0;
+  const needs = describeNeeds(findings);
   const loss = siteLossOf(findings);
   const warnings = warningsOf(findings);
-  const answers = fourAnswersOf(findings);
+  const answers = summaryFactsOf(findings);
   const [partsHead, ...parts] = partsTableOf(findings);
   const partsTable = partsHead !== undefined && html`<section>${table(partsHead, parts)}</section>`;
   const loads = loadAnswersOf(findings).map(({ label, value, detail }) => ({
@@ -121,8 +150,11 @@ export function renderLimitsPage(findings: Findings): string {
       html`${questionOf(findings)}<br>${originOf(sweep)}`,
     ),
     !isDirect && html`<p>${answerOf(findings)}</p>`,
+    findings.recovery?.decision && recoveryOf(findings),
     answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
-    cards(curves.map((curve) => cardOf(curve, findings))),
+    curves.length > 0 && cards(curves.map((curve) => cardOf(curve, findings))),
+    needs !== "" && html`<p>${needs}</p>`,
+    !findings.recovery?.decision && sweep.recording !== undefined && recoveryOf(findings),
     loads.length > 0 && html`<p class="assumptions">${loads.map(assumption)}</p>`,
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
     html`<div class="beside">${partsTable}${sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate)}</div>`,
@@ -132,14 +164,44 @@ export function renderLimitsPage(findings: Findings): string {
       html`<p class="assumptions">${assumptionsOf(sweep).map(assumption)}</p>`,
     ),
     section("Not measured", list(notMeasured(sweep))),
-    html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
+    curves.length + hidden.length > 0 &&
+      html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
   ];
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
 }
 
+function recoveryOf(findings: Findings): Content {
+  const { recovery } = findings;
+  if (recovery === undefined) return null;
+  const answer = recovery.decision?.answer;
+  const verdict =
+    answer === undefined
+      ? []
+      : [
+          {
+            label: "Recovery site",
+            value: answer,
+            tone: TONES[answer],
+            detail: describeRecovery(findings),
+          },
+        ];
+  const charts = lagPanels(findings, THEME, CHART.overTimeHeight).map(({ title, plot }) =>
+    chart(title, () => plot),
+  );
+  return [
+    cards([...verdict, ...recoveryFactsOf(findings)]),
+    charts.length > 0 &&
+      section("Load and lag over time", charts, note(describeLagMethod(findings))),
+  ];
+}
+
 /** The answer alone would blame the distance for every no. */
 function headingOf(findings: Findings): string {
-  const [cause, other] = new Set(findings.curves.map(({ decision }) => decision?.cause ?? ""));
+  const [cause, other] = new Set(
+    [...findings.curves, ...(findings.recovery?.decision ? [findings.recovery] : [])].map(
+      ({ decision }) => decision?.cause ?? "",
+    ),
+  );
   return answerOf(findings) + (cause && other === undefined ? `, because of ${cause}` : "");
 }
 
@@ -196,7 +258,7 @@ function detailsOf(findings: Findings): Content {
             width: Math.min(width, CHART.widthMax),
           })),
         tableOf(drColumnsOf(sweep), dr),
-        note(DR_LEGEND),
+        note(drLegendOf(sweep)),
       ),
     note(`${LEGEND} ${describeSetup(sweep)}`),
   ];

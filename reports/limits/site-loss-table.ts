@@ -15,6 +15,7 @@ import {
   askedRtt,
   bedSourceOf,
   DR_WRITES_PER_SECOND,
+  isProbeLoad,
   nearestTo,
   type Sweep,
   subjectOf,
@@ -52,7 +53,9 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     return [
       name + place,
       ...cellsOf(point),
-      point.peakBlocks === undefined ? "not measured" : counted(point.peakBlocks, "block"),
+      point.peakBlocks === undefined || !isProbeLoad(sweep)
+        ? "not measured"
+        : counted(point.peakBlocks, "block"),
     ];
   };
   // A native guest, an ordinary program such as PostgreSQL, has Level 3 only in a VM image.
@@ -86,7 +89,14 @@ export function describeBoot({ levels, bootMs = 0, guest }: Sweep): string {
   return bootMs === 0 ? `, 0 s ${boot} assumed` : `, ${describeTime(bootMs)} ${boot} stated`;
 }
 
-function cellsOf({ requestMs, writeMs, downtimeMs, lostWrites, dr }: Point): readonly string[] {
+function cellsOf({
+  requestMs,
+  writeMs,
+  downtimeMs,
+  lostWrites,
+  dr,
+  lag,
+}: Point): readonly string[] {
   const time = (ms: number | null): string => {
     if (ms === null) return "unknown";
     return ms < 1_000 ? `${ms.toFixed(ms < 20 ? 1 : 0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
@@ -95,5 +105,12 @@ function cellsOf({ requestMs, writeMs, downtimeMs, lostWrites, dr }: Point): rea
   const lost = lostWrites === 0 ? "none" : String(lostWrites ?? "unknown");
   if (dr === undefined) return [typical, time(downtimeMs), lost];
   const downtime = `${time(downtimeMs)} + the operator's decision`;
+  if (lag === null) return [typical, downtime, "unknown"];
+  if (lag !== undefined)
+    return [
+      typical,
+      downtime,
+      lag.worstMs === null ? "keeps growing" : `up to the last ${describeTime(lag.worstMs)}`,
+    ];
   return [typical, downtime, `${lost}, at ${DR_WRITES_PER_SECOND} writes/s`];
 }

@@ -6,13 +6,14 @@
 
 import * as v from "valibot";
 import { isSimulated } from "../../harness/record/beds.ts";
+import { loadSchema, recordingSchema } from "./load.ts";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const samples = v.array(amount);
 /** The protection level: 2 is a mirrored disk, 3 is lockstep, and 0 is a system without levels. */
 const level = v.picklist([0, 2, 3]);
 
-/** The load under which the lag and loss of disaster recovery (DR) are measured. */
+/** The probe of a recovery site (DR). It is the default load: one client whose writes take 2 ms. */
 export const DR_WRITES_PER_SECOND = 500;
 
 /** The latency that a failed request of a workload counts as. */
@@ -77,6 +78,8 @@ const basisSchema = v.object({
   /** The known parts of the pair's downtime, and the heartbeat interval by which it varies. */
   failover: v.optional(v.object({ timeoutMs: amount, bootMs: amount, heartbeatMs: amount })),
   timeLimitMs: v.optional(amount),
+  /** Absent in the sweeps of release 0.7.0 and earlier. */
+  load: v.optional(loadSchema),
 });
 
 const interruptionSchema = v.object({
@@ -108,8 +111,10 @@ const assumptionSchema = v.object({
   isDefault: v.boolean(),
 });
 
-/** The writes of clients that never pause. */
+/** What clients that never pause get through. */
 const throughputSchema = v.object({
+  /** Absent: single writes. */
+  unit: v.optional(timed),
   clients: amount,
   perSecond: amount,
   /** What each write sent between the sites. 0 if it was not counted. */
@@ -140,7 +145,16 @@ const samplesSchema = v.object({
   /** One client made fixed operations on a clean link, so distance can only add round trips. */
   isPlain: v.optional(v.boolean()),
   /** Set with `--rate`. It applies to the requests, or without them to the writes and reads. */
-  openLoop: v.optional(v.object({ perSecond: amount, meanStallMs: amount })),
+  openLoop: v.optional(
+    v.object({
+      perSecond: amount,
+      meanStallMs: amount,
+      /** One request in this many was kept as a sample. Absent: all. */
+      stride: v.optional(amount),
+    }),
+  ),
+  /** Set if those samples are from several clients that never pause. */
+  clients: v.optional(amount),
   /** The most bytes that one connection sent across the distance within a round trip. */
   largestBurst: v.optional(amount),
   /**
@@ -153,6 +167,10 @@ const samplesSchema = v.object({
   hasFreeHandshakes: v.optional(v.boolean()),
   /** Bytes a second on the wire between the sites. A `link` of null has no limit. */
   bandwidth: v.optional(v.object({ needed: amount, link: v.nullable(amount) })),
+  /** The bytes of a recorded load, which the cluster did not write itself. */
+  recorded: loadSchema.entries.bytes,
+  /** These real processes ran a lighter load than the one that was asked about. */
+  isLightened: v.optional(v.boolean()),
   resync: v.optional(resyncSchema),
   replays: v.optional(v.array(replaySchema)),
   /** `--time-limit` ended the sampling, or left out a part of the point. */
@@ -216,8 +234,10 @@ export const sweepSchema = v.object({
   unit: v.picklist(["miles", "km"]),
   /** Link and timeout flags that were given, for display. */
   conditions: v.array(v.string()),
-  objectives: v.pipe(v.array(v.string()), v.minLength(1)),
-  levels: v.pipe(v.array(level), v.minLength(1)),
+  /** Empty if a load in bytes only has to fit the link. */
+  objectives: v.array(v.string()),
+  /** Empty if the question is only about a recovery site. */
+  levels: v.array(level),
   /** The planned round trips. A search adds others, and an interruption leaves some out. */
   rttsMs: samples,
   /** How the distance was given. Absent in older sweeps. */
@@ -242,6 +262,13 @@ export const sweepSchema = v.object({
   flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
   dataBytes: v.optional(amount),
   link: v.optional(linkHistorySchema),
+  recording: v.optional(recordingSchema),
+  /** The link at its worst, for a recovery site. `lateMs` adds to the round trip. Null: no limit. */
+  wan: v.optional(
+    v.object({ bytesPerSecond: v.nullable(amount), lossPercent: amount, lateMs: amount }),
+  ),
+  /** Bytes a second that a named guest or workload sent to a recovery site, on a link without a limit. */
+  shipped: v.optional(amount),
   /** What was measured of the user's own sites, and the command that simulates them. */
   sites: v.optional(
     v.object({
@@ -314,4 +341,13 @@ export function isOnMeasuredAxis(sweep: Sweep): boolean {
 /** False if other work on the machine disturbed the measurement. */
 export function isUsable({ overload }: Measurement): boolean {
   return overload.length === 0;
+}
+
+/** Whether a recovery site's own probe stands for the load, because no other was described. */
+export function isProbeLoad({ basis, request }: Sweep): boolean {
+  const load = basis?.load;
+  return (
+    load === undefined ||
+    (load.isSizeAssumed && load.clients === 1 && (load.rate ?? request) === undefined)
+  );
 }

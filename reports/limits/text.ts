@@ -13,10 +13,12 @@ import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
 import { budgetRowsOf, describeCost, partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerOf, describeCause, verdictOf } from "./direct-answer.ts";
-import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { fourAnswersOf, loadAnswersOf, sideAnswersOf } from "./four-answers.ts";
+import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
+import { describeLoad, describeNeeds } from "./question.ts";
+import { describeLagMethod, describeRecovery, recoveryFactsOf } from "./recovery.ts";
 import { describeBoot } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
+import { loadAnswersOf, sideAnswersOf, summaryFactsOf } from "./summary.ts";
 import { bedSourceOf, subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -43,12 +45,13 @@ export function renderLimits(
   { isVerbose, footer }: Layout,
 ): string {
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
-  const paragraphs = (textOf: (curve: Curve) => string): string =>
-    byLevel(findings, textOf)
-      .map((text) => `${paragraph(text)}\n`)
-      .join("");
-  const verdicts = paragraphs((curve) => verdictOf(curve, findings)) + paragraphs(describeCause);
-  const costs = paragraphs((curve) => describeCost(curve, findings.sweep));
+
+  const verdicts = leadOf(findings)
+    .map((text) => `${paragraph(text)}\n`)
+    .join("");
+  const costs = byLevel(findings, (curve) => describeCost(curve, findings.sweep))
+    .map((text) => `${paragraph(text)}\n`)
+    .join("");
   const rows = partsTableOf(findings);
   const compose = (sentences: string, blocks: readonly string[], gap: string): string =>
     verdicts +
@@ -60,11 +63,11 @@ export function renderLimits(
     footer;
   if (isVerbose) return compose(costs, [partsOf(rows), ...detailsOf(findings, screen)], "\n");
   const warnings = warningsOf(findings);
-  const facts = sideAnswersOf(findings);
+  const facts = [...recoveryFactsOf(findings), ...sideAnswersOf(findings)];
   let shown = {
     gap: "\n",
     warnings: warnings.length,
-    tradeOff: paragraph(describeTradeOff(findings)),
+    tradeOff: paragraph(describeLagMethod(findings) || describeTradeOff(findings)),
     defaults: Infinity,
     costs,
     rows,
@@ -100,6 +103,17 @@ export function renderLimits(
   for (const cut of cuts)
     if (heightOf(answer + render(), screen) > SCREEN_LINES) shown = { ...shown, ...cut };
   return render();
+}
+
+/** The paragraphs that never give way: the load, each verdict, and what a yes needs. */
+function leadOf(findings: Findings): readonly string[] {
+  return [
+    describeLoad(findings.sweep),
+    ...byLevel(findings, (curve) => verdictOf(curve, findings)),
+    ...byLevel(findings, describeCause),
+    describeRecovery(findings),
+    describeNeeds(findings),
+  ].filter(Boolean);
 }
 
 function heightOf(text: string, { width }: Screen): number {
@@ -141,7 +155,11 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
   return [
-    factsOf([...fourAnswersOf(findings), ...loadAnswersOf(findings)], screen),
+    factsOf(
+      [...recoveryFactsOf(findings), ...summaryFactsOf(findings), ...loadAnswersOf(findings)],
+      screen,
+    ),
+    paragraph(describeLagMethod(findings)),
     paragraph(findings.sweep.understood ?? ""),
     findings.sweep.sites === undefined
       ? ""
@@ -164,9 +182,11 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
       ? []
       : [
           `${DR_TITLE}\n${table(findings.dr, findings, screen, drColumnsOf)}`,
-          paragraph(`${describeTradeOff(findings)} ${DR_LEGEND}`.trim()),
+          paragraph(`${describeTradeOff(findings)} ${drLegendOf(findings.sweep)}`.trim()),
         ]),
-    paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
+    findings.curves.length === 0
+      ? ""
+      : paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
   ];
 }
 

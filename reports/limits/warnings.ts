@@ -19,6 +19,8 @@ const UNCOUNTED =
 
 const EMULATED =
   "The VM ran on an emulated processor, so its times are not a real server's. Only its round trips carry over.";
+const LIGHTENED =
+  "Only the simulator ran this load. Real processes counted round trips and lost a site with one client.";
 const CHECKPOINTED = "Level 3 was checkpointing, not lockstep: each reply waited for a checkpoint.";
 
 /** Failed safety checks come first. */
@@ -39,6 +41,7 @@ export function warningsOf(findings: Findings): readonly string[] {
     ...(sweep.basis === undefined ? [UNCOUNTED] : []),
     ...(sweep.guest?.isEmulated === true ? [EMULATED] : []),
     ...(sweep.guest?.isNative === true && sweep.levels.includes(3) ? [CHECKPOINTED] : []),
+    ...(sweep.measurements.some(({ isLightened }) => isLightened) ? [LIGHTENED] : []),
     ...ofLinks(findings),
     ...(sweep.cautions ?? []),
     ...(sweep.given === "distance" ? [OPTIMISTIC] : []),

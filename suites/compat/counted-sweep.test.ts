@@ -18,3 +18,20 @@ await t.test("--from gives the released answer, points and cost", async (t) => {
   t.equal(status, 0);
   t.hasStrict(JSON.parse(out), released);
 });
+
+await t.test("a stored throughput of single writes is not taken for one of requests", async (t) => {
+  // Release a8640db0 said yes to 1,000 a second for 32 clients whose request takes 10 round trips of 10 ms.
+  const { status, out } = await commandHere(
+    t.testdir(unpacked("a8640db0/sweep")),
+    "limits",
+    "--from",
+    ".",
+    "--json",
+  );
+  t.equal(status, 0);
+  t.match(JSON.parse(out), {
+    answer: "10 ms round trip: no",
+    reasons: [/at best 320\/s/],
+    dr: [{ dr: { lagP95Ms: Number } }],
+  });
+});

@@ -19,6 +19,7 @@ import {
 import { loadGuest, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { answerAt } from "../../../reports/limits/direct-answer.ts";
+import { ofMirror } from "../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
@@ -35,6 +36,7 @@ import { pointReplay } from "../../experiments/limits/measurement/failed-point.t
 import { assumptionsOf } from "../../experiments/limits/question/assumptions.ts";
 import { basisOf, withStatedBase } from "../../experiments/limits/question/basis.ts";
 import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/question/flags.ts";
+import { recordingOf } from "../../experiments/limits/question/load-flags.ts";
 import { withLink } from "../../experiments/limits/question/ping/link.ts";
 import type { Settings } from "../../experiments/limits/question/settings.ts";
 import {
@@ -111,7 +113,9 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   const isAnswered = findings.curves.every((curve) =>
     askedRtt(sweep) === null ? curve.outcome !== "unknown" : answerAt(curve) !== "undecided",
   );
-  return isAnswered ? STATUS.done : EXIT_STATUS.unknown;
+  return isAnswered && findings.recovery?.decision?.answer !== "undecided"
+    ? STATUS.done
+    : EXIT_STATUS.unknown;
 }
 
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {
@@ -140,7 +144,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   };
   let printed = "";
   const onAnswer = (sweep: Sweep): void => {
-    if (options.json) return;
+    if (options.json || sweep.levels.length === 0) return;
     const findings = findingsOf(sweep, settings.method.objectives);
     printed = renderAnswer(findings, shell.outScreen);
     shell.out(printed);
@@ -177,8 +181,9 @@ async function prepare(
   if (ssh !== undefined) requireSiteQuestion(ssh, options);
   const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
   const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
+  const { recording, cautions: ofLoad = [] } = await recordingOf(options, shell.cwd, shell.signal);
   const settingsWith = (given: SweepFlags): Settings => {
-    const parsed = settingsOf({ ...given, system, guest }, workload, shell.cwd);
+    const parsed = settingsOf({ ...given, system, guest }, { workload, recording }, shell.cwd);
     const method = { ...parsed.method, basis: basisOf(given, parsed, bed) };
     const settings = { ...parsed, method, stretch };
     settings.description.assumptions = assumptionsOf(options, settings);
@@ -194,7 +199,7 @@ async function prepare(
   }
   if (history !== undefined)
     settings.description.link = { ...history, timeoutMs: settings.timeoutMs };
-  settings.description.cautions?.push(...cautions);
+  settings.description.cautions?.push(...ofLoad, ...cautions);
   const ofFlushes = settings.method.flush?.cautions ?? [];
   if (understood === undefined) return { settings, flags, workload, news: ofFlushes.join(" ") };
   settings.description.understood = understood;
@@ -240,9 +245,21 @@ function load(options: LimitsOptions & { readonly from: string }, shell: Shell):
   }
   const stored = loadSweep(resolve(shell.cwd, from));
   const parsed = objectivesOf(objective ?? stored.objectives);
-  const hasRate = stored.measurements.some(({ openLoop }) => openLoop !== undefined);
+  if (stored.levels.length === 0 && ofMirror(parsed).length > 0)
+    throw badFlag(
+      "this sweep is only about a recovery site: measure again without --from",
+      '--from .faultline/limits/latest --objective "rpo < 5m"',
+    );
+  const { rate, isBytesOnly = false } = stored.basis?.load ?? {};
+  const hasRate =
+    rate !== undefined || stored.measurements.some(({ openLoop }) => openLoop !== undefined);
   const hasDataSize = stored.dataBytes !== undefined;
-  requireMeasured(parsed, { hasRequest: stored.request !== undefined, hasRate, hasDataSize });
+  requireMeasured(parsed, {
+    hasRequest: stored.request !== undefined,
+    hasRate,
+    hasDataSize,
+    isBytesOnly,
+  });
   const objectives = parsed.map(({ text }) => text);
   const sweep = baseLatency === undefined ? stored : withStatedBase(stored, baseLatency, parsed);
   const folder = newFolder(stored, resolve(shell.cwd, out));

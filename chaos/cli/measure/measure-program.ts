@@ -24,11 +24,12 @@ import {
 
 const LIMITS_HELP = `
 Objectives:
-  "write p99 < 15ms"   "throughput > 2000/s"    (32 writes in flight)
+  "write p99 < 15ms"   "throughput > 2000/s"    (32 clients)
   "read p50 < 2ms"     "throughput@1 > 150/s"   "downtime < 500ms"
   "write avg < 5ms"    "throughput@80 > 100MB/s"
   "request p99 < 200ms"   (with --request or --workload)
   "resync < 24h"          (a first copy of --data-size)
+  "rpo < 15m"             (a recovery site's worst lag, with --load or --rate)
 
 Examples:
   faultline limits --distance 150mi --base-latency 4ms
@@ -38,6 +39,8 @@ Examples:
     --rate 100 --value-bytes 8KiB --flush fio.txt --data-size 2TB
   faultline limits --rtt 5ms --request "100000 commits" \\
     --objective "request avg < 15m"
+  faultline limits --rtt 30ms --bandwidth 100Mbit --load iostat.txt \\
+    --objective "rpo < 15m"
   faultline limits --ssh b=ops@ams1,third=ops@par1 --request "12 writes"
   faultline limits --distance 0..600mi --objective "write p99 < 15ms"
   faultline limits --distance 0,100,250km --loss 0.1% --bed sim
@@ -60,7 +63,10 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--request <text>", 'one request: "12 writes, 3 reads, 40ms"')
     .option("--workload <name|file|url>", "time its operations as the requests")
     .option("--workload-option <name=value>", "an option of that workload; repeatable", addOption)
-    .option("--rate <n>", "requests in an open loop: 50/s, 3000/min")
+    .option("--rate <n>", "requests or bytes: 50/s, 3000/min, 45MB/s")
+    .option("--load <file>", "disk writes from iostat -xt, sar -d or perfmon")
+    .option("--load-device <names>", "the disks of that file that count: sda,sdb")
+    .option("--load-interval <time>", "between its reports, if they have no times")
     .option("--value-bytes <size>", "size of each write: 8KiB (default: 100)")
     .option(
       "--flush <time|file>",

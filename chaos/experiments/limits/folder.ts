@@ -2,6 +2,7 @@
  * Reads and writes the output folder of `faultline limits`: the sweep's raw samples, and the
  * reports made from them.
  */
+
 import { statSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import * as v from "valibot";
@@ -13,6 +14,7 @@ import { assumptionsOf } from "../../../reports/limits/assumptions.ts";
 import { renderLimitsCsv } from "../../../reports/limits/csv.ts";
 import type { Findings } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
+import { describeNeeds } from "../../../reports/limits/question.ts";
 import { type Sweep, sweepSchema } from "../../../reports/limits/sweep.ts";
 import { warningsOf } from "../../../reports/limits/warnings.ts";
 import { readDataFile } from "../../plan/data-file.ts";
@@ -66,11 +68,12 @@ export function documentOf(findings: Findings, folder: string, cwd: string): obj
   const {
     measurements: _measurements,
     stretchMeasurements: _stretches,
-    basis: _basis,
+    basis,
+    recording: _recording,
     drMeasurements,
     ...settings
   } = findings.sweep;
-  const { curves } = findings;
+  const { curves, recovery } = findings;
   return {
     ...settings,
     assumptions: assumptionsOf(findings.sweep),
@@ -78,6 +81,9 @@ export function documentOf(findings: Findings, folder: string, cwd: string): obj
     reasons: reasonsOf(findings),
     warnings: warningsOf(findings),
     curves,
+    recovery,
+    load: basis?.load,
+    needs: describeNeeds(findings),
     ...(drMeasurements === undefined ? {} : { dr: findings.dr }),
     folder,
     relativeFolder: relative(cwd, folder),

@@ -9,6 +9,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { type Measurement, type Sweep, subjectOf } from "../../../reports/limits/sweep.ts";
 import { startSession } from "../../run/compose/session.ts";
+import { isBeyondRealHosts, LIGHT_LOAD } from "./load/load.ts";
 import { type PointJob, type PointResult, runPoint } from "./measurement/run-point.ts";
 import type { Context } from "./measurement/testbed.ts";
 import type { Method } from "./question/method.ts";
@@ -67,9 +68,16 @@ export class PointRunner {
       `${label}, simulated`,
       `${suffix}-sim`,
     );
-    const point = model && (await this.measure(spec, real, label, suffix));
+    const isLightened = isBeyondRealHosts(method);
+    const runnable = isLightened ? { ...real, ...LIGHT_LOAD } : real;
+    const point = model && (await this.measure(spec, runnable, label, suffix));
     if (model === null || point === null) return null;
-    return { ...point, model, violations: [...point.violations, ...model.violations] };
+    return {
+      ...point,
+      model,
+      ...(isLightened && { isLightened }),
+      violations: [...point.violations, ...model.violations],
+    };
   }
 
   /** Null if the time ran out before there was anything to keep. */

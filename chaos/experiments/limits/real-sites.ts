@@ -3,6 +3,7 @@
  * emulated distances to find where latency objectives fail. Real sites have one distance, so a
  * survey measures their links and disks, and its results replace flags such as `--rtt`.
  */
+
 import { median, quantile } from "simple-statistics";
 import { readSites } from "../../../harness/bed/ssh/sites.ts";
 import { roundTripsOf, type Survey, surveySites } from "../../../harness/bed/ssh/survey.ts";
@@ -13,6 +14,7 @@ import { geographyOf } from "../../plan/real-sites.ts";
 import { POINT_REPLAY, questionWords } from "./measurement/failed-point.ts";
 import type { Context } from "./measurement/testbed.ts";
 import { AXES, badFlag, flagOf, LINK_FLAGS, type SweepFlags } from "./question/flags.ts";
+import { parseObjective } from "./question/objectives.ts";
 import { distributionOf } from "./question/ping/distribution.ts";
 import { flagsOf } from "./question/ping/link.ts";
 import type { Settings } from "./question/settings.ts";
@@ -38,6 +40,8 @@ export function requireSiteQuestion(ssh: string, flags: SweepFlags): void {
   if (surplus !== undefined)
     throw badFlag(`--ssh measures the sites as they are: leave out ${flagOf(surplus)}`, EXAMPLE);
   if (flags.withDr === true) throw badFlag("--ssh has no recovery site (--with-dr)", EXAMPLE);
+  if (flags.objective?.some((text) => parseObjective(text)?.metric.kind === "rpo") === true)
+    throw badFlag("--ssh has no recovery site: give its link with --ping and --bandwidth", EXAMPLE);
   if (!readSites(ssh).some(({ name }) => name === "third"))
     throw badFlag(
       "a site loss needs a quorum service at a third site: add third= to --ssh",

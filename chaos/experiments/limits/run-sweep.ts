@@ -1,7 +1,15 @@
+import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { askedRtt, isUsable, type Measurement, type Sweep } from "../../../reports/limits/sweep.ts";
+import { isOnlyRecovery, ofMirror } from "../../../reports/limits/objective.ts";
+import {
+  askedRtt,
+  isProbeLoad,
+  isUsable,
+  type Measurement,
+  type Sweep,
+} from "../../../reports/limits/sweep.ts";
 import type { Sites } from "../../plan/sites.ts";
 import { planOf } from "../../run/suite/options.ts";
 import { isLinkFull } from "./decision/capacity.ts";
@@ -10,10 +18,12 @@ import { deciding } from "./decision/latency-parts.ts";
 import { isOnCurve, meets } from "./decision/limit.ts";
 import { objectivesOfStretch } from "./decision/link-decision.ts";
 import { saveSweep } from "./folder.ts";
+import { isBeyondRealHosts, LIGHT_LOAD } from "./load/load.ts";
 import { resyncSpecOf } from "./measurement/resync-trial.ts";
 import { type Job, PointRunner, type SweepRun } from "./point-runner.ts";
 import type { Method } from "./question/method.ts";
 import { withNativeDefaults } from "./question/native-defaults.ts";
+import type { Settings } from "./question/settings.ts";
 import { nextRtt } from "./search.ts";
 import { TimeLimit } from "./time-limit.ts";
 
@@ -38,7 +48,8 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     proxy: "not started",
     ...description,
     basis: method.basis,
-    levels,
+    levels: isOnlyRecovery(method.objectives) ? [] : levels,
+    wan: wanOf(run.settings),
     objectives: method.objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
@@ -46,7 +57,9 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     isCutShort: true,
   };
   try {
-    const sweeper = new Sweeper(sweep, run);
+    const mirror = { ...method, objectives: ofMirror(method.objectives) };
+    const sweeper = new Sweeper(sweep, { ...run, settings: { ...run.settings, method: mirror } });
+    if (mirror.objectives.length < method.objectives.length) await sweeper.countShipped();
     await sweeper.measurePlanned();
     // Other distances say nothing about a link that changes.
     const isSteady = sweep.link?.stretch === undefined;
@@ -58,6 +71,20 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
   } catch (failure: unknown) {
     return { sweep, failure: run.signal.aborted ? null : failure };
   }
+}
+
+/** The worst stretch of a ping file may meet the busiest stretch of the load. */
+function wanOf({ method: { impairment }, stretch }: Settings): Sweep["wan"] {
+  const links = [impairment ?? NO_DELAY, stretch ?? NO_DELAY];
+  const latesMs = links.map(
+    ({ latencyMs, jitterMs, spikes = [] }) =>
+      2 * (latencyMs + jitterMs) + Math.max(0, ...spikes.map(({ maxMs }) => maxMs)),
+  );
+  return {
+    bytesPerSecond: 1_000 * (impairment?.rateKBps ?? 0) || null,
+    lossPercent: Math.max(...links.map(({ lossPercent = 0 }) => lossPercent)),
+    lateMs: Math.max(...latesMs),
+  };
 }
 
 async function describeSystem({
@@ -90,8 +117,9 @@ class Sweeper {
 
   /** The levels take turns, so that a change in the machine's speed affects both alike. */
   async measurePlanned(): Promise<void> {
-    const { sites, hasDr, method } = this.#run.settings;
+    const { sites, method } = this.#run.settings;
     const { levels } = this.#sweep;
+    const hasDr = this.#run.settings.hasDr && levels.length > 0;
     const isAsked = sites.length === 1;
     const count = sites.length * (levels.length + Number(hasDr));
     let number = 0;
@@ -105,13 +133,30 @@ class Sweeper {
       if (isAsked) this.#run.onAnswer(this.#sweep);
       if (!hasDr) continue;
       const spec = { ...this.#specOf(levels[0] ?? 2), dr: 2 * site.linkDelayMs };
+      const job = isBeyondRealHosts(method) ? onDecidingBed(method) : method;
       await this.#add(
         "drMeasurements",
         spec,
-        { ...method, objectives: [], basis: undefined },
+        { ...job, objectives: [], basis: undefined },
         label(),
       );
     }
+    if (hasDr && !isProbeLoad(this.#sweep)) await this.countShipped();
+  }
+
+  /** Counts what a named guest or workload sends to a recovery site. A full link would hide that. */
+  async countShipped(): Promise<void> {
+    const { method } = this.#run.settings;
+    if (method.isDatabase || method.isBytesOnly || this.#sweep.shipped !== undefined) return;
+    const job = {
+      ...onDecidingBed(method),
+      impairment: null,
+      isCounted: true,
+      trial: { isCountOnly: true },
+    } as const;
+    const spec = { ...this.#specOf(2), dr: 0 };
+    const result = await this.#runner.measure(spec, job, "counting the load's bytes", "-trial");
+    this.#sweep.shipped = result?.bandwidth?.needed;
   }
 
   /** Adds points to each level until `nextRtt` has located its limit or the time is up. */
@@ -176,7 +221,8 @@ class Sweeper {
     const timed = { ...method, endsAt: this.#clock.endOf(share / parts) };
     const point = await this.#addUndisturbed(spec, timed, label);
     if (point === null || point.violations.length > 0) return;
-    if (isAsked && isLinkFull(point)) await this.#recount(point, spec, method);
+    if (isAsked && isLinkFull(point) && method.bytes === undefined)
+      await this.#recount(point, spec, method);
     if (link !== undefined && lengthsMs.length > 0) {
       const outages = { lengthsMs: lengthsMs.slice(0, REPLAYS_MAX), timeoutMs: link.timeoutMs };
       await this.#addTrial(point, spec, { ...method, trial: { outages } }, "replaying outages");
@@ -187,7 +233,11 @@ class Sweeper {
         this.#sweep.measurements.find(
           (other) => other.setRttMs === point.setRttMs && other.resync,
         ) ?? {};
-      const trial = { ...onDecidingBed(method), trial: { dataBytes } };
+      const trial = {
+        ...onDecidingBed(method),
+        ...(method.bytes && LIGHT_LOAD),
+        trial: { dataBytes },
+      };
       if (resync !== undefined) point.resync = resync;
       else
         await this.#addTrial(

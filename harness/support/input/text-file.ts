@@ -1,14 +1,17 @@
 /** Reads users' text files: UTF-8 or UTF-16, plain or gzipped, from a file, a pipe or stdin. */
+
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
-import { addAbortSignal } from "node:stream";
-import { setTimeout as sleep } from "node:timers/promises";
+import { addAbortSignal, pipeline } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { getSystemErrorMap } from "node:util";
-import { gunzipSync } from "node:zlib";
+import { createGunzip, gunzipSync } from "node:zlib";
 import { UsageError } from "../usage-error.ts";
 
 export const MIB = 1_048_576;
 const CHUNK_BYTES = 65_536;
 const POLL_MS = 2;
+const CORRUPT_GZIP = "the gzip data is truncated or corrupt";
 /** How long a named pipe may lack a writer, and how long a synchronous read may block. */
 const PIPE_WAIT_MS = 1_000;
 
@@ -56,22 +59,79 @@ export function readTextSync(path: string, { maxBytes }: Pick<ReadOptions, "maxB
   }
 }
 
+/**
+ * Reads a file or pipe in pieces, for text that may not fit into memory.
+ *
+ * @throws UsageError "cannot read <path>: <reason>", or the abort error of `signal`
+ */
+export async function* streamText(path: string, signal?: AbortSignal): AsyncGenerator<string> {
+  const chunks = chunksOf(path, signal);
+  try {
+    const { value: first = Buffer.alloc(0) } = await chunks.next();
+    const all = (async function* () {
+      yield first;
+      yield* chunks;
+    })();
+    // The reader of the last stream gets the errors of both.
+    const plain: AsyncIterable<Buffer> = isGzip(first)
+      ? pipeline(all, createGunzip(), () => undefined)
+      : all;
+    let decode: ((bytes: Buffer) => string) | undefined;
+    for await (const bytes of plain) {
+      decode ??= decoderOf(encodingOf(bytes));
+      yield decode(bytes);
+    }
+  } catch (error: unknown) {
+    if (signal?.aborted === true) throw error;
+    const isCorrupt = (error as NodeJS.ErrnoException).code?.startsWith("Z_") === true;
+    throw unreadable(path, isCorrupt ? new Error(CORRUPT_GZIP) : error);
+  } finally {
+    await chunks.return(undefined);
+  }
+}
+
+/** For UTF-8, `StringDecoder` is the faster of the two. */
+function decoderOf(encoding: string): (bytes: Buffer) => string {
+  const narrow = new StringDecoder();
+  const wide = new TextDecoder(encoding);
+  return (bytes) =>
+    encoding === "utf-8" ? narrow.write(bytes) : wide.decode(bytes, { stream: true });
+}
+
+async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Buffer, undefined> {
+  for (const piece of piecesOf(path)) {
+    await (typeof piece === "number" ? sleep(POLL_MS) : setImmediate());
+    signal?.throwIfAborted();
+    if (typeof piece !== "number") yield piece;
+  }
+}
+
 /** Reads without blocking. Whenever a pipe has no data yet, yields the time spent so far. */
 function* fill(content: Content, path: string): Generator<number> {
+  for (const piece of piecesOf(path, (bytes) => content.checkSize(bytes))) {
+    if (typeof piece === "number") yield piece;
+    else content.add(piece);
+  }
+}
+
+/** The bytes as they come. While a pipe has none, the time spent so far. */
+function* piecesOf(path: string, checkSize?: (bytes: number) => void): Generator<Buffer | number> {
+  let hasData = false;
   const start = performance.now();
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = fstatSync(file);
     if (stats.isDirectory()) throw new Error("it is a directory");
     if (!stats.isFile() && !stats.isFIFO()) throw new Error("it is a device, not a file");
-    content.checkSize(stats.size);
+    checkSize?.(stats.size);
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     for (;;) {
       const length = readAvailable(file, buffer);
       const waitedMs = performance.now() - start;
+      hasData ||= (length ?? 0) > 0;
       if (length === null) yield waitedMs;
-      else if (length > 0) content.add(Buffer.from(buffer.subarray(0, length)));
-      else if (stats.isFile() || content.size > 0) return;
+      else if (length > 0) yield Buffer.from(buffer.subarray(0, length));
+      else if (stats.isFile() || hasData) return;
       else if (waitedMs < PIPE_WAIT_MS) yield waitedMs;
       else throw new Error("nothing was written to the pipe");
     }
@@ -116,18 +176,22 @@ class Content {
   }
 
   #decompress(bytes: Buffer): Buffer {
-    if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
+    if (!isGzip(bytes)) return bytes;
     try {
       return gunzipSync(bytes, { maxOutputLength: this.#maxBytes });
     } catch (cause: unknown) {
       if (cause instanceof RangeError) throw this.#tooLarge();
-      throw new Error("the gzip data is truncated or corrupt", { cause });
+      throw new Error(CORRUPT_GZIP, { cause });
     }
   }
 
   #tooLarge(): Error {
     return new Error(`it is larger than the limit of ${this.#maxBytes / MIB} MiB`);
   }
+}
+
+function isGzip([first, second]: Buffer): boolean {
+  return first === 0x1f && second === 0x8b;
 }
 
 /** Without a byte order mark, UTF-16 shows as a zero byte beside the first ASCII character. */

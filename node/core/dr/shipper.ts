@@ -20,11 +20,11 @@ import type { Checkpoint, LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 
 /** Writes to one block within this period are sent once. */
-const BATCH_EVERY_MS = 20;
+export const BATCH_EVERY_MS = 20;
 /** At most 2 MiB are buffered. Beyond that only addresses are kept, and the data is read again. */
 export const BUFFER_BLOCKS = 512;
 /** At most 4 MiB are in flight. */
-const WINDOW_BLOCKS = 1_024;
+export const WINDOW_BLOCKS = 1_024;
 /** A catch-up reads this much for a batch, so that several batches share the window. */
 const CATCH_UP_BLOCKS = 256;
 /**

@@ -49,7 +49,7 @@ await t.test("an answer with every part fits one screen", async (t) => {
   t.ok(lines.length <= 24 && lines.every(({ length }) => length <= 80), "24 lines of 80", { out });
   t.match(
     out.replaceAll("\n", " "),
-    /--samples \d+.* adds .*= estimate.*Bandwidth.*resync.*Assumed/,
+    /Load: 20 requests.*--samples \d+.*round trips.*= estimate.*Bandwidth.*resync.*Assumed/,
   );
 });
 

@@ -130,7 +130,7 @@ await t.test("a missing unit or input gets exit 4, and names the flag", async (t
   for (const [flags, message] of [
     ["--data-size=2000", /--data-size needs a unit/],
     ["--data-size=2Tb", /--data-size has an unknown unit/],
-    ["--value-bytes=1MB", /--value-bytes must be/],
+    ["--value-bytes=2MB", /--value-bytes must be/],
     ["--flush=2", /--flush needs a unit/],
     ["--flush=fio.txt", /--flush fio.txt has no percentiles/],
     ["--objective=resync<8h", /needs a sweep with --data-size/],
@@ -144,7 +144,8 @@ await t.test("a missing unit or input gets exit 4, and names the flag", async (t
 });
 
 await t.test("the time limit ends a test that would take hours", async (t) => {
-  const flags = "--rtt 2ms --samples 200000 --request 1000writes --time-limit 3s";
+  const flags =
+    "--rtt 2ms --samples 200000 --request 1000writes --time-limit 3s --objective requestp99<5s";
   const { status, answer, warnings } = await ask(t.testdir({}), flags);
   t.same([status, answer], [2, "2 ms round trip: undecided"]);
   t.match(warnings[0], /reached its time limit/);

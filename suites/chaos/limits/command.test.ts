@@ -3,6 +3,7 @@
  * sweep: it measures a cluster at a series of distances, each called a point. The "probe" is the
  * client that writes at a fixed rate to measure downtime.
  */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -11,6 +12,7 @@ import { Load } from "../../../chaos/experiments/limits/measurement/clients.ts";
 import { measurePoint } from "../../../chaos/experiments/limits/measurement/measure-point.ts";
 import { planOfPoint } from "../../../chaos/experiments/limits/measurement/run-point.ts";
 import { simulatedTestbed } from "../../../chaos/experiments/limits/measurement/testbed.ts";
+import { askedLoadOf } from "../../../chaos/experiments/limits/question/load-flags.ts";
 import { settingsOf } from "../../../chaos/experiments/limits/question/settings.ts";
 import { unwrittenRecord } from "../../../chaos/run/run-record.ts";
 import { ScriptedSession } from "../../../chaos/run/scripted-session.ts";
@@ -112,7 +114,8 @@ await t.test("a write that is acknowledged but not stored is counted as lost", a
   };
   const point = await measurePoint({
     bed,
-    load: new Load(bed),
+    ...askedLoadOf({ guest: "kv" }, [], {}),
+    load: new Load(bed, { valueBytes: 100 }),
     session,
     impairment: null,
     samples: 20,

@@ -14,7 +14,8 @@ await t.test("a commit waits for the flush in progress, and a read for none", as
   t.has(curve?.decision, { answer: "no", cause: "waits for the log" });
   t.ok(isNear(curve?.cost?.totalMs?.value, 4 + 1.9 * 61));
   t.ok(isNear(curve?.concurrency?.inFlight, (30 * (4 + 1.45 * 61)) / 1_000));
-  t.ok(isNear(curve?.concurrency?.hotRowPerSecond, 1_000 / 62));
+  // Another commit arrives during 84 % of the row's flushes, and takes the next one.
+  t.ok(isNear(curve?.concurrency?.hotRowPerSecond, 1_000 / (1.84 * 61)));
   const named = await ask(dir, `--guest kv ${flags}`, "1 write");
   t.ok(isNear(named.curve?.cost?.totalMs?.value, 62), "a named guest is measured as it is");
 });

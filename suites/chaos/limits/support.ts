@@ -1,7 +1,7 @@
 /**
  * Helpers for the tests of `faultline limits`: one runs it in the simulator, one fakes ping output.
  */
-import type { Curve } from "../../../reports/limits/curves.ts";
+import type { Curve, Point, Recovery } from "../../../reports/limits/curves.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { commandHere } from "../cli/here.ts";
 
@@ -10,6 +10,9 @@ interface Answered extends Pick<Sweep, "assumptions" | "link"> {
   readonly reasons: readonly string[];
   readonly warnings: readonly string[];
   readonly curves: readonly Curve[];
+  readonly needs: string;
+  readonly recovery?: Recovery;
+  readonly dr?: readonly Point[];
 }
 
 /**

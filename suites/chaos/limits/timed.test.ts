@@ -14,7 +14,10 @@ await t.test("a client's idle time delays its next operation, and is no latency"
   const { rig } = bed;
   await rig.waitFor(() => rig.isRedundant(), rig.now() + 60e6);
   const load = new Load(bed, { valueBytes: 100, isCompacted: true });
-  const requests = requestsOf({ load }, { operations: ["read", "read"], ownMs: 0 });
+  const requests = requestsOf(
+    { load, isDatabase: false },
+    { operations: ["read", "read"], ownMs: 0 },
+  );
   const run = async (idleMs: number) => {
     const timed = new TimedRequests(rig, { ...requests, rate: undefined, seed: 1, idleMs });
     const began = rig.now();

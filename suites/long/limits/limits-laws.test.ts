@@ -21,7 +21,7 @@ t.setTimeout(1_800_000);
 
 for (const [subject, options] of Object.entries(SUBJECTS)) {
   await t.test(subject, { timeout: 240_000, ...options }, async (t) => {
-    const line = `limits ${subject} --rtt ${RTT_MS}ms --samples 30 --json --objective writep50<${RTT_MS}ms --objective throughput>1/s`;
+    const line = `limits ${subject} --rtt ${RTT_MS}ms --samples 30 --json --objective writeavg<${RTT_MS}ms --objective throughput>1/s`;
     const stdout = await nodeIn(userProject(t), BIN, ...line.split(" "));
     // Sentinel's primary replies before its replica has the write.
     const isDurable = !subject.includes("sentinel");

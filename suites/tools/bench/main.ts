@@ -33,7 +33,7 @@ import { recoverySite } from "./mirror/recovery-site.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
 import { nativeStalls } from "./native-stalls.ts";
-import { answerTime, planning, questionTime } from "./planning.ts";
+import { answerTime, loadTime, planning, questionTime } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { publishedBugs } from "./published-bugs.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
@@ -120,6 +120,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },
   database: { title: "The default answer against PostgreSQL on the mirror", measure: database },
   "question-time": { title: "Time to an answer in `sim`", measure: questionTime },
+  "load-time": { title: "Time to read a recorded load", measure: loadTime },
   capacity: { title: "Bandwidth and resync time against real packets", measure: capacity },
   "answer-time": { title: "Time to a planner's answer, `local`", measure: answerTime },
   simulator: { title: "Simulator speed", measure: simulator },

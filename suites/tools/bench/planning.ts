@@ -1,10 +1,12 @@
 /** The targets of `faultline limits` for a planner's question. */
 
+import { appendFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
+import { iostatReport } from "../../support/iostat.ts";
 import type { Bench } from "./bench.ts";
 import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row, within } from "./row.ts";
@@ -99,6 +101,40 @@ export function questionTime(bench: Bench): Promise<readonly Row[]> {
       rows.push({ ...fact(`\`${question.map(quoted).join(" ")}\``, cells.join("; "), aim), cells });
     }
     return rows;
+  });
+}
+
+const WEEK_HOURS = 7 * 24;
+
+/** A week of `iostat -dxt 1` with a nightly batch, against the plain question of the README. */
+export function loadTime(): Promise<readonly Row[]> {
+  return withRecords(async (folder) => {
+    const file = join(folder, "iostat.txt");
+    for (let hour = 0; hour < WEEK_HOURS; hour += 1) {
+      const reports = Array.from({ length: 3_600 }, (_, second) =>
+        iostatReport(3_600 * hour + second, (hour % 24 === 2 ? 20_000 : 1_000) + second),
+      );
+      appendFileSync(file, reports.join(""));
+    }
+    const flags = ["--bed", "sim", "--out", folder, "--distance", "150mi"];
+    const plain = await runLimits(flags);
+    const week = await runLimits([
+      ...flags,
+      "--load",
+      file,
+      "--bandwidth",
+      "100Mbit",
+      "--objective",
+      "rpo < 15m",
+    ]);
+    const ratio = week.seconds / plain.seconds;
+    return [
+      fact(
+        `\`rpo < 15m\` for a week of \`iostat -dxt 1\` (${(statSync(file).size / 1e6).toFixed(0)} MB)`,
+        `${week.seconds.toFixed(1)} s, ${ratio.toFixed(2)} × a plain question; ${week.peakMB.toFixed(0)} MB of memory`,
+        { target: "≤ 2 ×; ≤ 500 MB", isMet: ratio <= 2 && week.peakMB <= 500 },
+      ),
+    ];
   });
 }
 

@@ -15,10 +15,24 @@ const BURSTINESS = 0.15;
 
 /** A slow machine batches more writes and so sends fewer bytes. The simulator's count does not vary. */
 export function linkUseOf(point: Measurement): LinkUse | null {
-  const { bandwidth, openLoop } = deciding(point);
+  const { bandwidth, openLoop, recorded } = deciding(point);
   if (bandwidth === undefined) return null;
-  const { needed, link } = bandwidth;
-  return { needed, link, share: link === null || openLoop === undefined ? null : needed / link };
+  const { link } = bandwidth;
+  // A disk's bytes are whole blocks already, so only packet headers add to them.
+  const needed =
+    recorded === undefined ? bandwidth.needed : Math.round(recorded.peak / PAYLOAD_SHARE);
+  return {
+    needed,
+    link,
+    share: link === null || (openLoop ?? recorded) === undefined ? null : needed / link,
+  };
+}
+
+/** Bytes a second that a resync must leave to the load. Clients without a rate give way to it. */
+export function loadBesideResync(point: Measurement): number {
+  const { openLoop, recorded } = deciding(point);
+  if (recorded !== undefined) return recorded.inResync / PAYLOAD_SHARE;
+  return openLoop === undefined ? 0 : (point.resync?.needed ?? 0);
 }
 
 export function isLinkFull(point: Measurement): boolean {
@@ -45,7 +59,7 @@ export function resyncRateOf(point: Measurement): Figure | null {
   const { usual, best } = tcpRateOf(point);
   if (timed === null || usual === Infinity) return timed;
   // The copy shares its connection with the load.
-  const loadBytes = point.openLoop === undefined ? 0 : (point.resync?.needed ?? 0) * PAYLOAD_SHARE;
+  const loadBytes = loadBesideResync(point) * PAYLOAD_SHARE;
   const left = (bytes: number): number => Math.max(0, bytes - loadBytes);
   const rate = mapped(timed, (bytes) => Math.min(bytes, left(usual)));
   const gain = Math.min(intervalOf(timed).high, left(best)) - left(usual);
@@ -53,11 +67,11 @@ export function resyncRateOf(point: Measurement): Figure | null {
 }
 
 function timedRateOf(point: Measurement): Figure | null {
-  const { resync, openLoop } = point;
+  const { resync } = point;
   if (resync === undefined) return null;
   if (resync.ms === null) return exact(0);
   // A short copy can take bandwidth from the load, whose queue then grows. A long copy cannot.
-  const usedBytes = openLoop === undefined ? 0 : (resync.needed ?? 0);
+  const usedBytes = loadBesideResync(point);
   const spare = Math.max(0, (linkUseOf(point)?.link ?? Infinity) - usedBytes) * PAYLOAD_SHARE;
   const capped = (rate: number): number => Math.min(rate, spare);
   const average = capped((1_000 * resync.copiedBytes) / resync.ms);
@@ -79,7 +93,9 @@ export function resyncTimesOf(point: Measurement): ResyncTimes | null {
   const bytesPerSecond = resyncRateOf(point)?.value ?? 0;
   const timeFor = (bytes: number): number => (1_000 * bytes) / bytesPerSecond;
   // At worst no block is written twice, so all that the load would have sent is left to copy.
-  const changed = resync.needed === null ? null : OUTAGE_S * resync.needed * PAYLOAD_SHARE;
+  const written =
+    point.recorded?.inHour ?? (resync.needed === null ? null : resync.needed * PAYLOAD_SHARE);
+  const changed = written === null ? null : OUTAGE_S * written;
   return {
     bytesPerSecond,
     firstCopyMs: timeFor(resync.dataBytes),

@@ -1,4 +1,5 @@
 /** Names the cause of a no, and what would turn it. remedies.ts does that for an undecided answer. */
+
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { Curve, Judgement } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
@@ -8,8 +9,9 @@ import {
   type Sweep,
 } from "../../../../reports/limits/sweep.ts";
 import { describeBitRate } from "../../../../reports/limits/units.ts";
-import { linkUseOf, payloadRateOf, tcpRateOf } from "./capacity.ts";
+import { linkUseOf, loadBesideResync, payloadRateOf, tcpRateOf } from "./capacity.ts";
 import { REQUIREMENTS } from "./decision.ts";
+import { requestBytesOf } from "./estimate.ts";
 import { deciding } from "./latency-parts.ts";
 
 type Explanation = readonly [cause: string, remedy: string];
@@ -77,13 +79,13 @@ function ofObjective(judgement: Judgement, { metric, bound }: Objective, of: Cas
       ? ["the guest's boot", "Shorten it, or use Level 3"]
       : ["the failure timeout and the takeover", "Lower --failure-timeout, if the link allows it"];
   if (metric.kind === "throughput") {
-    const bytes = bound * (metric.isInMegabytes ? 1e6 : (sweep.basis?.valueBytes ?? 0));
+    const bytes = bound * (metric.isInMegabytes ? 1e6 : requestBytesOf(sweep.basis));
     const { bytesEach = 0, perSecond = 0 } =
       deciding(point).throughputs?.find(({ clients }) => clients === metric.inFlight) ?? {};
     if (bytes > payloadRateOf(point) || isMostlySending(bytesEach * perSecond, point))
       return bottleneckOf(point);
     return [
-      "each client's wait for its commit",
+      `each client's wait for its ${sweep.request === undefined ? "commit" : "request"}`,
       `Use more clients (throughput@${2 * metric.inFlight}), or ${metric.isInMegabytes ? "a larger --value-bytes" : "closer sites"}`,
     ];
   }
@@ -93,7 +95,7 @@ function ofObjective(judgement: Judgement, { metric, bound }: Objective, of: Cas
 
 /** @param bytes the payload a second that the objective takes */
 function ofResync(bytes: number, point: Measurement): Explanation {
-  const loadBytes = point.openLoop === undefined ? 0 : (point.resync?.needed ?? 0);
+  const loadBytes = loadBesideResync(point);
   const neededBytes = bytes / PAYLOAD_SHARE + loadBytes;
   if (neededBytes > (linkUseOf(point)?.link ?? Infinity))
     return [BANDWIDTH[0], `Get a link of over ${describeBitRate(neededBytes)}, or copy less data`];
@@ -102,7 +104,7 @@ function ofResync(bytes: number, point: Measurement): Explanation {
 }
 
 function ofLatency(bound: number, { point, sweep, cost }: Case): Explanation {
-  const { openLoop, isPlain, requests } = deciding(point);
+  const { openLoop, clients, isPlain, requests } = deciding(point);
   if ((requests?.failed ?? 0) > 0 && (cost?.observedMs ?? 0) >= FAILED_REQUEST_MS)
     return ["requests that failed", "Lower the rate, or see the application's log"];
   if (!cost?.baseMs || isPlain === true || cost.baseMs.value + cost.distanceMs.value >= bound) {
@@ -114,9 +116,9 @@ function ofLatency(bound: number, { point, sweep, cost }: Case): Explanation {
   }
   if (isMostlySending((linkUseOf(point)?.needed ?? 0) * PAYLOAD_SHARE, point))
     return bottleneckOf(point);
-  if (openLoop === undefined && sweep.isImpaired === true)
+  if ((openLoop ?? clients) === undefined && sweep.isImpaired === true)
     return ["jitter and loss", "Get a steadier link"];
-  if (openLoop === undefined)
+  if ((openLoop ?? clients) === undefined)
     return ["requests that send more, or more often", "Commit less often, or get a faster link"];
   const waits = sweep.isDatabase === true ? "waits for the log" : "waits for other requests";
   return [

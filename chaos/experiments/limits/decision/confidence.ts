@@ -16,6 +16,17 @@ const BATCHES = 20;
 /** Independent samples seldom show a larger burst size by chance, so smaller ones are ignored. */
 const CHANCE_BURST = 2.5;
 
+const SORTED = new WeakMap<readonly number[], number[]>();
+
+/** One answer reads the same samples hundreds of times. A list of samples can only grow. */
+export function sortedOf(samples: readonly number[]): number[] {
+  const known = SORTED.get(samples);
+  if (known?.length === samples.length) return known;
+  const sorted = Array.from(Float64Array.from(samples).sort());
+  SORTED.set(samples, sorted);
+  return sorted;
+}
+
 /** The fewest independent samples that can bound a percentile from above. */
 export function samplesToBound(share: number): number {
   return Math.ceil(Math.log(FIRST_RISK) / Math.log(share));
@@ -34,7 +45,7 @@ export function estimatePercentile(
   share: number,
   known: { readonly overlap?: number; readonly bound?: number } = {},
 ): Estimate {
-  const sorted = Float64Array.from(samples).sort();
+  const sorted = sortedOf(samples);
   const at = (rank: number): number =>
     sorted[Math.max(0, Math.ceil(Number((rank * sorted.length).toFixed(9))) - 1)] ?? Number.NaN;
   const { overlap = 1, bound = Infinity } = known;
@@ -81,7 +92,13 @@ function fewestHits(count: number, chance: number): number {
 
 /** Batch means: how much more the slow samples vary over time than independent ones would. */
 function burstSize(samples: readonly number[], threshold: number): number {
-  const slow = partsOf(samples, BATCHES).map((part) => part.filter((ms) => ms > threshold).length);
+  const slow = Array.from({ length: BATCHES }, (_, batch) => {
+    const end = Math.round(((batch + 1) * samples.length) / BATCHES);
+    let count = 0;
+    for (let at = Math.round((batch * samples.length) / BATCHES); at < end; at += 1)
+      if ((samples[at] ?? 0) > threshold) count += 1;
+    return count;
+  });
   const share = slow.reduce((sum, count) => sum + count, 0) / samples.length;
   const independent = (samples.length / BATCHES) * share * (1 - share);
   return independent === 0 ? 1 : sampleVariance(slow) / independent;

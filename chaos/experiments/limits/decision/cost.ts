@@ -1,16 +1,10 @@
-/** Estimates what one distance costs: in latency, in requests in flight and in throughput. */
-import { mean } from "simple-statistics";
-import type { Concurrency, Cost, Curve } from "../../../../reports/limits/curves.ts";
-import {
-  type LatencyMetric,
-  meanOf,
-  type Objective,
-} from "../../../../reports/limits/objective.ts";
+import type { Cost } from "../../../../reports/limits/curves.ts";
+import type { LatencyMetric } from "../../../../reports/limits/objective.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { isLinkFull } from "./capacity.ts";
 import { unmetRequirement } from "./decision.ts";
-import { figureOf, throughputWithoutDistance } from "./estimate.ts";
+import { countedUnitOf } from "./estimate.ts";
 import { exact, intervalOf, mapped, round } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { countsOf, unroundedTrips } from "./round-trips.ts";
@@ -31,10 +25,11 @@ export function costOf(
   const counts = countsOf(metric.kind, point, basis);
   const distance = mapped(trips, (count) => count * point.setRttMs);
   const parts = partsOf(metric, point, basis, bound ?? Infinity);
-  const { reachedPerSecond, isSaturatedWithoutDistance } = deciding(point);
+  const { reachedPerSecond, isSaturatedWithoutDistance, clients } = deciding(point);
   return {
     metric,
     rttMs: point.setRttMs,
+    ...(clients !== undefined && metric.kind === countedUnitOf(point, basis) && { clients }),
     baseMs: parts && intervalOf(parts.base),
     baseSource: basis.stated?.kind === metric.kind ? "stated" : basis.source,
     roundTrips: intervalOf(trips),
@@ -45,7 +40,7 @@ export function costOf(
     // Other hardware's disks may not hide any of the distance.
     addedMs: round(distance.value + Math.max(0, parts?.tail.value ?? 0)),
     budgetMs: bound === null ? null : budgetOf(metric, bound, point, basis),
-    observedMs: sampledLatency(metric, point)?.value ?? null,
+    observedMs: point.isLightened === true ? null : (sampledLatency(metric, point)?.value ?? null),
     ...((reachedPerSecond !== undefined || isLinkFull(point)) && { isSaturated: true }),
     ...(isSaturatedWithoutDistance === true && { isSaturatedWithoutDistance }),
   };
@@ -82,46 +77,4 @@ function budgetOf(
   }
   const leastMs = intervalOf(totalWith(0) ?? exact(0)).low;
   return leastMs >= bound ? round(bound - leastMs) : null;
-}
-
-/** By Little's law. Null without `--rate`, or if the requests have no steady latency. */
-export function concurrencyOf(point: Measurement, basis: Basis): Concurrency | null {
-  const { openLoop, requests } = deciding(point);
-  if (openLoop === undefined || isLinkFull(point)) return null;
-  const kind = requests === undefined ? "write" : "request";
-  const parts = partsOf(meanOf(kind), point, basis);
-  if (parts === null || parts.total.isQueueing === true || (requests?.failed ?? 0) > 0) return null;
-  const inFlight = (ms: number): number => round((openLoop.perSecond * ms) / 1_000);
-  const isAssumed = basis.source !== "measured" && basis.stated?.kind !== kind;
-  const writeMs = isAssumed
-    ? basis.processingMs + mean(basis.flushMs)
-    : (parts.base.value - (requests?.ownMs ?? 0)) / (basis.operations?.length ?? 1);
-  // A row stays locked until its commit is durable. A workload's commit takes at least one trip.
-  const trips =
-    roundTripsOf("write", point, basis)?.value ??
-    Math.min(1, roundTripsOf(kind, point, basis)?.value ?? 1);
-  const hasWrites = basis.operations?.includes("write") !== false;
-  return {
-    inFlight: inFlight(parts.total.value),
-    inFlightWithoutDistance: inFlight(parts.base.value),
-    hotRowPerSecond: hasWrites
-      ? round(1_000 / Math.max(0.001, writeMs + trips * point.setRttMs))
-      : null,
-  };
-}
-
-/** For the first objective of throughput. */
-export function throughputCostOf(
-  point: Measurement,
-  objectives: readonly Objective[],
-  basis: Basis,
-): Curve["throughput"] {
-  const metric = objectives
-    .map((objective) => objective.metric)
-    .find((own) => own.kind === "throughput");
-  if (metric === undefined) return undefined;
-  const figure = figureOf(metric, point, basis);
-  const near = throughputWithoutDistance(metric, point, basis);
-  if (figure === null || near === null) return undefined;
-  return { metric, value: round(figure.value), withoutDistance: round(near) };
 }

@@ -20,8 +20,8 @@ import { describeBitRate, describeTime } from "../../../../reports/limits/units.
 import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
-import { figureOf } from "./estimate.ts";
-import { type Figure, intervalOf, toEstimate } from "./figure.ts";
+import { bestCaseOf, figureOf } from "./estimate.ts";
+import { exact, type Figure, intervalOf, toEstimate } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { remedyFor } from "./remedies.ts";
 
@@ -46,8 +46,24 @@ export function decide(
   basis?: Basis,
 ): Judgement {
   const unmet = unmetRequirement(point, basis);
+  const use = linkUseOf(point);
+  if (
+    unmet === undefined &&
+    objectives.length === 0 &&
+    point.recorded &&
+    (use?.link ?? null) === null
+  ) {
+    const why = "the link's bandwidth is not known";
+    return {
+      ...ofRequirement(REQUIREMENTS.bandwidth, "undecided", why),
+      remedy: "Give --bandwidth, in bed sim or local",
+    };
+  }
   const judgements = objectives.map((objective) => judge(point, objective, basis));
-  return worstOf(unmet ? [unmet, ...judgements] : judgements) ?? ofRequirement("", "yes", null);
+  return (
+    worstOf(unmet ? [unmet, ...judgements] : judgements) ??
+    ofRequirement(REQUIREMENTS.bandwidth, "yes", null)
+  );
 }
 
 /** The worst requirement, if it is broken or undecided. */
@@ -169,7 +185,7 @@ function judgeDisk(basis?: Basis): readonly Judgement[] {
 /** Whether the load fits into the link. Empty without `--rate`, or if nothing limits the link. */
 export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judgement[] {
   const use = linkUseOf(point);
-  if (use === null || deciding(point).openLoop === undefined) return [];
+  if (use === null || (deciding(point).openLoop ?? point.recorded) === undefined) return [];
   // A short test can end before rare losses have shrunk TCP's window.
   if (
     protectionLevelOf(point) !== null &&
@@ -193,7 +209,11 @@ export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judg
         reachedPerSecond === undefined ? why + carried : `${why}; ${incomplete}`,
       ),
     ];
-  if (use.share < 1 - BYTES_ERROR) return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
+  // A size that was only assumed shows nothing about the link.
+  if (use.share < 1 - BYTES_ERROR)
+    return basis?.load?.isSizeAssumed === true
+      ? []
+      : [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
   return [undecided(REQUIREMENTS.bandwidth, "error", point, basis)];
 }
 
@@ -229,7 +249,7 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
   });
   const [saturated] = "percentile" in metric ? judgeRate(point, basis) : [];
   if (saturated !== undefined) return { ...saturated, objective: text };
-  const figure = figureOf(metric, point, basis, bound);
+  const figure = figureOf(metric, point, basis, bound) ?? missedByDistance(point, objective, basis);
   if (figure === null)
     return open((point.isOutOfTime ?? point.model?.isOutOfTime) === true ? "time" : "missing");
   const estimate = toEstimate(figure);
@@ -248,6 +268,12 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
   if (estimate.isQueueing === true) return { ...open("queue"), ...figures };
   if (answer === "undecided") return { ...open(doubtOf(figure, objective)), ...figures };
   return { ...(estimate.isBounded ? ofRequirement(text, "yes", null) : open("few")), ...figures };
+}
+
+/** Without samples the round trips are still known. Null unless they alone miss the objective. */
+function missedByDistance(point: Measurement, objective: Objective, basis?: Basis): Figure | null {
+  const best = basis === undefined ? null : bestCaseOf(objective.metric, point, basis);
+  return best === null || isMet(best, objective) ? null : { ...exact(best), isBounded: false };
 }
 
 /** Sampling, if enough samples would decide. Otherwise the largest error towards the bound. */

@@ -4,16 +4,20 @@ import { mean, sampleStandardDeviation } from "simple-statistics";
 import { protectionLevelOf } from "../../../../harness/record/level.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import { type Metric, meanOf } from "../../../../reports/limits/objective.ts";
-import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
-import { partsOf } from "./batch.ts";
+import {
+  type Basis,
+  isUsable,
+  type Measurement,
+  type Throughput,
+} from "../../../../reports/limits/sweep.ts";
+import { partsOf, roundTripsOf } from "./batch.ts";
 import { payloadRateOf, resyncRateOf } from "./capacity.ts";
-import { between, exact, type Figure, mapped } from "./figure.ts";
+import { between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { countedTrips, deciding } from "./latency-parts.ts";
 import { latenciesOf, sampledLatency } from "./samples.ts";
 
 /** The error of a figure that is measured once. */
 const SINGLE_ERROR = 0.1;
-const WRITE_MEDIAN = { kind: "write", percentile: 50 } as const;
 
 /**
  * Null where the point has too few samples.
@@ -25,6 +29,7 @@ export function figureOf(
   basis: Basis | undefined,
   bound = Infinity,
 ): Figure | null {
+  if (metric.kind === "rpo") return null;
   if (metric.kind === "downtime")
     return point.downtimeMs === null
       ? null
@@ -63,9 +68,47 @@ function unlessBusy(time: Figure, point: Measurement): Figure {
 
 type ThroughputMetric = Extract<Metric, { kind: "throughput" }>;
 
+/** What a throughput counts. The bed's own figures, which have no basis, count single writes. */
+export function countedUnitOf(point: Measurement, basis: Basis | undefined): "write" | "request" {
+  const { requests, counts } = deciding(point);
+  return basis && (basis.operations ?? basis.batch ?? requests ?? counts?.request)
+    ? "request"
+    : "write";
+}
+
+/** The payload that one request makes durable. */
+export function requestBytesOf(basis: Basis | undefined): number {
+  return (basis?.valueBytes ?? 0) * (basis?.load?.rows ?? 1);
+}
+
+/** A latency or throughput if only the round trips and a stated time counted. */
+export function bestCaseOf(metric: Metric, point: Measurement, basis: Basis): number | null {
+  if (!("percentile" in metric) && metric.kind !== "throughput") return null;
+  const kind = metric.kind === "throughput" ? countedUnitOf(point, basis) : metric.kind;
+  const trips = roundTripsOf(kind, point, basis);
+  if (trips === null) return null;
+  const { stated } = basis;
+  const ownMs =
+    stated?.kind === kind ? (stated.medianMs ?? stated.ms) : latenciesOf(kind, point).ownMs;
+  const ms = ownMs + intervalOf(trips).low * point.setRttMs;
+  return metric.kind === "throughput" ? rateOf(metric, ms, basis) : ms;
+}
+
+/** The run with this many clients, if it repeated what a throughput counts. */
+export function closedLoopOf(
+  clients: number,
+  point: Measurement,
+  basis: Basis | undefined,
+): Throughput | undefined {
+  const own = basis === undefined ? point : deciding(point);
+  return own.throughputs?.find(
+    (run) => run.clients === clients && (run.unit ?? "write") === countedUnitOf(point, basis),
+  );
+}
+
 /**
- * From the mean time of a write. Part of that is the link's time for one write of each client, which
- * no hardware shortens. The rest moves by as much as the estimate moves the median.
+ * From the mean time of a request. Part of that is the link's time for one request of each client,
+ * which no hardware shortens. The rest moves by as much as the estimate moves the median.
  */
 function throughputOf(
   metric: ThroughputMetric,
@@ -74,22 +117,32 @@ function throughputOf(
 ): Figure | null {
   const { inFlight } = metric;
   const own = basis === undefined ? point : deciding(point);
-  const time = meanWriteTime(inFlight, own, basis?.source === "simulated" && own.isPlain === true);
+  const unit = countedUnitOf(point, basis);
+  if (inFlight === 1 && unit === "request") {
+    const alone =
+      (own.openLoop ?? own.clients) === undefined ? figureOf(meanOf(unit), point, basis) : null;
+    return alone && mapped(alone, (ms) => rateOf(metric, ms, basis));
+  }
+  const time = meanTime(inFlight, own, basis);
   if (time === null || (metric.isInMegabytes && basis?.valueBytes === undefined)) return null;
   if (basis === undefined) return mapped(unlessBusy(time, own), (ms) => rateOf(metric, ms, basis));
-  const counted = own.throughputs?.find(({ clients }) => clients === inFlight)?.bytesEach ?? 0;
+  const counted = closedLoopOf(inFlight, point, basis)?.bytesEach ?? 0;
   // Another system may send its copy later, or over several links.
   const bytes =
     protectionLevelOf(point) === null
       ? 0
-      : Math.max(counted * PAYLOAD_SHARE, basis.valueBytes ?? 0);
+      : Math.max(counted * PAYLOAD_SHARE, requestBytesOf(basis));
   const sendingMs = (1_000 * inFlight * bytes) / payloadRateOf(point);
-  const travelMs = (countedTrips("write", point, basis)?.value ?? 0) * point.setRttMs;
+  const travelMs = (countedTrips(unit, point, basis)?.value ?? 0) * point.setRttMs;
   // It is a part of the measured time, so a measurement that beats the link still shows.
   const linkMs = Math.min(time.value, Math.max(sendingMs, travelMs));
   const shiftMs = hardwareShiftOf(point, basis);
+  // The latency of the same clients was sampled in a run of its own. The slower of the two counts.
+  const sampledMs =
+    own.clients === inFlight ? (figureOf(meanOf(unit), point, basis)?.value ?? 0) : 0;
+  const moreMs = Math.max(shiftMs, sampledMs - time.value);
   return mapped(unlessBusy(time, own), (ms) =>
-    rateOf(metric, linkMs + Math.max(0, ms - linkMs + shiftMs), basis),
+    rateOf(metric, linkMs + Math.max(0, ms - linkMs + moreMs), basis),
   );
 }
 
@@ -99,12 +152,10 @@ export function throughputWithoutDistance(
   point: Measurement,
   basis: Basis,
 ): number | null {
-  const baseMs = partsOf(meanOf("write"), point, basis)?.base.value;
+  const baseMs = partsOf(meanOf(countedUnitOf(point, basis)), point, basis)?.base.value;
   if (baseMs === undefined) return null;
   if (metric.inFlight === 1) return rateOf(metric, baseMs, basis);
-  const near = deciding(point).throughputs?.find(
-    ({ clients }) => clients === metric.inFlight,
-  )?.withoutDistance;
+  const near = closedLoopOf(metric.inFlight, point, basis)?.withoutDistance;
   if (near === undefined) return null;
   return rateOf(
     metric,
@@ -113,31 +164,37 @@ export function throughputWithoutDistance(
   );
 }
 
-/** How much longer a write takes on the user's hardware than in the bed. */
+/** How much longer a request takes on the user's hardware than in the bed. */
 function hardwareShiftOf(point: Measurement, basis: Basis): number {
-  const sampledMs = sampledLatency(WRITE_MEDIAN, deciding(point))?.value ?? 0;
-  return (figureOf(WRITE_MEDIAN, point, basis)?.value ?? sampledMs) - sampledMs;
+  const median = { kind: countedUnitOf(point, basis), percentile: 50 };
+  const sampledMs = sampledLatency(median, deciding(point))?.value ?? 0;
+  return (figureOf(median, point, basis)?.value ?? sampledMs) - sampledMs;
 }
 
 function rateOf(
   { inFlight, isInMegabytes }: ThroughputMetric,
-  writeMs: number,
+  requestMs: number,
   basis: Basis | undefined,
 ): number {
-  const perSecond = (1_000 * inFlight) / Math.max(0.001, writeMs);
-  return isInMegabytes ? (perSecond * (basis?.valueBytes ?? 0)) / 1e6 : perSecond;
+  const perSecond = (1_000 * inFlight) / Math.max(0.001, requestMs);
+  return isInMegabytes ? (perSecond * requestBytesOf(basis)) / 1e6 : perSecond;
 }
 
-function meanWriteTime(inFlight: number, point: Measurement, isExact: boolean): Figure | null {
+function meanTime(inFlight: number, point: Measurement, basis: Basis | undefined): Figure | null {
   if (inFlight > 1) {
-    const asked = point.throughputs?.find(({ clients }) => clients === inFlight);
-    const perSecond = asked?.perSecond ?? (inFlight === 32 ? point.writesPerSecondAt32 : null);
+    const isExact = basis?.source === "simulated" && point.isPlain === true;
+    const asked = closedLoopOf(inFlight, point, basis);
+    const perSecond =
+      asked?.perSecond ??
+      (inFlight === 32 && countedUnitOf(point, basis) === "write"
+        ? point.writesPerSecondAt32
+        : null);
     if (perSecond === null) return null;
     const eachMs = (1_000 * inFlight) / perSecond;
     return (asked?.isExact ?? isExact) ? exact(eachMs) : measuredOnce(eachMs);
   }
   const { ms, openLoop } = latenciesOf("write", point);
-  if (ms.length < 2 || openLoop !== undefined) return null;
+  if (ms.length < 2 || openLoop !== undefined || (point.clients && !point.requests)) return null;
   const meanMs = mean([...ms]);
   const errorMs = (2 * sampleStandardDeviation([...ms])) / Math.sqrt(ms.length);
   return between(exact(meanMs), "close", meanMs - errorMs, meanMs + errorMs);

@@ -18,9 +18,11 @@ import type {
   Point,
 } from "../../../../reports/limits/curves.ts";
 import {
+  isOnlyRecovery,
   type Metric,
   nameOf,
   type Objective,
+  ofMirror,
   type Timed,
 } from "../../../../reports/limits/objective.ts";
 import {
@@ -33,9 +35,9 @@ import {
   type Sweep,
 } from "../../../../reports/limits/sweep.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
-import { linkUseOf, resyncTimesOf } from "./capacity.ts";
+import { resyncTimesOf } from "./capacity.ts";
 import { explained } from "./causes.ts";
-import { concurrencyOf, costOf, throughputCostOf } from "./cost.ts";
+import { costOf } from "./cost.ts";
 import {
   decide,
   judge,
@@ -51,16 +53,22 @@ import { figureOf } from "./estimate.ts";
 import { round, toEstimate } from "./figure.ts";
 import { fitLine, isOnCurve, limitOf, meets } from "./limit.ts";
 import { judgeInterruptions, judgeStretch, judgeWaits } from "./link-decision.ts";
+import { recoveryOf, withAskedLag } from "./recovery.ts";
 import { countsOf, unroundedTrips } from "./round-trips.ts";
+import { closedLoopCostOf, figuresUnderLoad } from "./under-load.ts";
 
-export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Findings {
-  const curves = sweep.levels.map((level) => curveOf(sweep, level, objectives));
+export function findingsOf(sweep: Sweep, asked: readonly Objective[]): Findings {
+  const objectives = ofMirror(asked);
+  const curves = isOnlyRecovery(asked)
+    ? []
+    : sweep.levels.map((level) => curveOf(sweep, level, objectives));
   const dr = (sweep.drMeasurements ?? []).map((point) => ({
-    ...pointOf(point, [], sweep),
+    ...withAskedLag(pointOf(point, [], sweep), sweep),
     meets: null,
     answer: null,
   }));
-  return { sweep, objectives, curves, dr };
+  const recovery = recoveryOf(sweep, asked);
+  return { sweep, objectives, curves, dr, ...(recovery && { recovery }) };
 }
 
 export function curveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
@@ -99,19 +107,14 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
   const resyncNeeds = Math.round(
     (1_000 * (sweep.dataBytes ?? 0)) / Math.min(...boundsMs) / PAYLOAD_SHARE,
   );
-  const linkUse = linkUseOf(asked);
-  const concurrency = sweep.basis && concurrencyOf(asked, sweep.basis);
-  const throughput = sweep.basis && throughputCostOf(asked, objectives, sweep.basis);
   return {
     ...curve,
     decision: explained(decision, { point, sweep, objectives, cost }),
     answers: answersOf(sweep, asked, objectives),
     ...(cost && { cost: isRuledOut ? { ...cost, budgetMs: null } : cost }),
-    ...(concurrency && { concurrency }),
-    ...(throughput && { throughput }),
+    ...figuresUnderLoad(asked, objectives, sweep),
     ...(resync && { resync }),
     ...(resyncNeeds > 0 && { resyncNeeds }),
-    ...(linkUse && { linkUse }),
   };
 }
 
@@ -132,22 +135,25 @@ function fitOf(kind: Timed, measured: readonly Measurement[], { basis }: Sweep):
   return { slope, offsetMs: (medianOf(first) ?? 0) - slope * measuredRtt(first), scatterMs: 0 };
 }
 
-/** For the latency objective with the worst answer. Without one, for the median of the load. */
+/** For the latency objective with the worst answer. Without one, for the load's usual time. */
 function mainCostOf(
   point: Measurement,
   objectives: readonly Objective[],
   { basis, request }: Sweep,
 ): Cost | null {
-  if (basis === undefined) return null;
+  if (basis === undefined || basis.load?.isBytesOnly === true) return null;
   const latencies = objectives.filter(({ metric }) => "percentile" in metric);
   const worst = worstOf(latencies.map((objective) => judge(point, objective, basis)));
   const { metric, bound = null } = latencies.find(({ text }) => text === worst?.objective) ?? {};
   if (metric !== undefined && "percentile" in metric) return costOf(metric, bound, point, basis);
-  return costOf(
-    { kind: request === undefined ? "write" : "request", percentile: 50 },
-    null,
-    point,
-    basis,
+  return (
+    closedLoopCostOf(point, objectives, basis) ??
+    costOf(
+      { kind: request === undefined ? "write" : "request", percentile: 50 },
+      null,
+      point,
+      basis,
+    )
   );
 }
 
@@ -199,6 +205,13 @@ function answersOf(
     ),
     ...(link === undefined ? [] : judgeWaits(link, asked, latencies, basis)),
   ]);
+  const throughput = worstOf(
+    [asked, ...stretches].flatMap((point) =>
+      objectives
+        .filter(({ metric }) => metric.kind === "throughput")
+        .map((objective) => judge(point, objective, basis)),
+    ),
+  );
   const [bandwidth] = judgeBandwidth(asked, basis);
   const resync = worstOf([
     ...judgeRoom(asked, basis).filter(({ answer }) => answer !== "yes"),
@@ -206,9 +219,10 @@ function answersOf(
   ]);
   return {
     ...(latency && { latency: latency.answer }),
+    ...(throughput && { throughput: throughput.answer }),
     ...(bandwidth && { bandwidth: bandwidth.answer }),
     ...(resync && { resync: resync.answer }),
-    ...(bandwidth?.answer === "no" && { resync: "no" }),
+    ...(bandwidth?.answer === "no" && asked.recorded === undefined && { resync: "no" }),
   };
 }
 
@@ -284,8 +298,13 @@ function searchedReach(
   return Math.max(planRttMs, last === undefined ? 0 : axisRtt(last, sweep));
 }
 
+function isUnderOtherLoad({ isLightened, recorded, openLoop }: Measurement): boolean {
+  return isLightened === true || (recorded !== undefined && openLoop === undefined);
+}
+
 /** What the bed measured. */
 function observed(metric: Metric, point: Measurement): number | null {
+  if (isUnderOtherLoad(point)) return null;
   const figure = figureOf(metric, point, undefined);
   return figure === null ? null : round(figure.value);
 }

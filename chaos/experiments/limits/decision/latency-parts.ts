@@ -8,9 +8,10 @@
  * The test machine's own speed enters only where the base is measured.
  */
 
-import { mean, median, min, quantile, quantileSorted, sum } from "simple-statistics";
+import { mean, min, quantile, quantileSorted, sum } from "simple-statistics";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
+import { sortedOf } from "./confidence.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { countsOf, extraTrips, wholeTrips } from "./round-trips.ts";
 import { latenciesOf, sampledLatency, samplesNeeded, statisticOf } from "./samples.ts";
@@ -104,7 +105,7 @@ function linkTimeOf(kind: Timed, point: Measurement, trips: number): number {
   const pingedMs = trips * (isUsable(point) ? rttBeforeMs : Math.min(rttBeforeMs, rttAfterMs));
   if (ms.length === 0 || falseFailovers > 0) return pingedMs;
   // Jitter makes up to half of the requests faster than the link.
-  return Math.min(pingedMs, (isPlain === true ? min([...ms]) : median([...ms])) - ownMs);
+  return Math.min(pingedMs, quantileSorted(sortedOf(ms), isPlain === true ? 0 : 0.5) - ownMs);
 }
 
 function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {
@@ -186,7 +187,7 @@ function linkDelays(
 ): Delays {
   if (metric.percentile <= MEDIAN || point.isPlain === true) return [];
   const aroundMedian = (ms: readonly number[]): ((rank: number) => number) => {
-    const sorted = Array.from(Float64Array.from(ms).sort());
+    const sorted = sortedOf(ms);
     return (rank) => quantileSorted(sorted, rank) - quantileSorted(sorted, MEDIAN / 100);
   };
   const whole = aroundMedian(latenciesOf(metric.kind, point).ms);

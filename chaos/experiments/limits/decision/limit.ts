@@ -106,6 +106,8 @@ function firstOfAll(
     const objective = unmetRequirement(broken, sweep.basis)?.objective ?? "";
     crossings.push({ objective, value, low: value, high: axisRtt(broken, sweep) });
   }
+  if (crossings.length === 0)
+    return { objective: "", value: Infinity, low: Infinity, high: Infinity };
   if (!crossings.every((crossing) => crossing !== null)) return null;
   return {
     ...crossings.reduce((first, next) => (next.value < first.value ? next : first)),

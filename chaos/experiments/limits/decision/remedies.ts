@@ -11,6 +11,11 @@ const SAMPLES_MAX = 200_000;
 const MINUTE_MS = 60_000;
 const ON_REAL_LINK = "Measure it between your sites, with --ssh";
 
+export const LOAD_REMEDIES = {
+  size: "Give it with --value-bytes, or measure the load for --load",
+  burst: "Record the load at shorter intervals",
+} as const;
+
 /** A sentence without its full stop. */
 export function remedyFor(
   doubt: Doubt,
@@ -32,6 +37,7 @@ export function remedyFor(
     close: sample,
     queue: sample,
     time: longer,
+    ...LOAD_REMEDIES,
     error: onLink,
     single: "Repeat it with several values of --seed, and plan with the worst",
     trips: again,

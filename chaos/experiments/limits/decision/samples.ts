@@ -2,7 +2,7 @@
  * Reads a percentile from the samples of one point, with the errors of sampling, of the bed's packet
  * loss and of a busy machine.
  */
-import { median, min } from "simple-statistics";
+import { quantileSorted } from "simple-statistics";
 import { isQueueGrowing } from "../../../../harness/check/queueing.ts";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import type { Estimate } from "../../../../reports/limits/curves.ts";
@@ -13,7 +13,7 @@ import type {
   Timed,
 } from "../../../../reports/limits/objective.ts";
 import { isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
-import { estimateMean, estimatePercentile, samplesToBound } from "./confidence.ts";
+import { estimateMean, estimatePercentile, samplesToBound, sortedOf } from "./confidence.ts";
 import { between, exact, type Figure } from "./figure.ts";
 
 /**
@@ -40,6 +40,11 @@ export function latenciesOf(kind: Timed, point: Measurement): Latencies {
   return { ms, ownMs: 0, openLoop: requests === undefined ? openLoop : undefined };
 }
 
+/** 0 for a closed loop. */
+export function samplesPerSecond({ openLoop }: Measurement): number {
+  return (openLoop?.perSecond ?? 0) / (openLoop?.stride ?? 1);
+}
+
 /**
  * How many samples one stall can delay. In an open loop (`--rate`), it delays every request in
  * flight and every one that arrives during it.
@@ -47,7 +52,11 @@ export function latenciesOf(kind: Timed, point: Measurement): Latencies {
 function overlapOf(kind: Timed, point: Measurement): number {
   const { ms, ownMs, openLoop } = latenciesOf(kind, point);
   if (openLoop === undefined || ms.length === 0) return 1;
-  return 1 + (openLoop.perSecond * (median([...ms]) - ownMs + openLoop.meanStallMs)) / 1_000;
+  return (
+    1 +
+    (samplesPerSecond(point) * (quantileSorted(sortedOf(ms), 0.5) - ownMs + openLoop.meanStallMs)) /
+      1_000
+  );
 }
 
 /** How many samples it takes to bound every percentile objective. 0 if there is none. */
@@ -84,8 +93,8 @@ export function sampledLatency(
   const { ms, ownMs } = latenciesOf(metric.kind, point);
   if (ms.length < samplesNeeded(metric)) return null;
   const { setRttMs, inexactLoss } = point;
-  const usualMs = median([...ms]);
-  const fastestMs = min([...ms]);
+  const usualMs = quantileSorted(sortedOf(ms), 0.5);
+  const fastestMs = sortedOf(ms)[0] ?? 0;
   const { bound = Infinity, trips = setRttMs === 0 ? 0 : (usualMs - ownMs) / setRttMs } = known;
   const overlap = overlapOf(metric.kind, point);
   const at = (share: number): Estimate => estimatePercentile(ms, share, { overlap, bound });
@@ -123,7 +132,7 @@ export function isQueueing(kind: Timed, point: Measurement): boolean {
   if (point.reachedPerSecond !== undefined) return true;
   return isQueueGrowing(
     ms.map((total) => total - ownMs),
-    (1_000 * ms.length) / openLoop.perSecond,
+    (1_000 * ms.length) / samplesPerSecond(point),
   );
 }
 

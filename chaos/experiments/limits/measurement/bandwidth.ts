@@ -2,10 +2,9 @@
  * Measures the bandwidth that the clients' load needs between the two sites, from the byte counters
  * of the test bed's links.
  */
-import { wireBytesOf } from "../../../../harness/record/tcp.ts";
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { Rig } from "../../../../harness/rig/rig.ts";
 import { hasCapability } from "../../../../harness/systems/registry.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { linksBetweenSites } from "./conditions.ts";
 import type { Experiment } from "./experiment.ts";
@@ -16,17 +15,15 @@ import type { TimedRequests } from "./timed.ts";
  * after they end. That function gives undefined if the test bed cannot count bytes.
  */
 export async function watchBandwidth(
-  { bed, session, impairment, request, workload, rate, valueBytes = VALUE_BYTES }: Experiment,
+  { bed, session, impairment, workload, rate, rows, valueBytes }: Experiment,
   requests: TimedRequests,
 ): Promise<() => Promise<Measurement["bandwidth"]>> {
   const began = bed.rig.now();
   const bytesSince = await countBytes(bed.rig);
-  const writes = request?.operations.filter((kind) => kind === "write").length;
+
   // A host that has dropped its peer sends less than the values themselves.
   const isMirrored = hasCapability(session.plan.topology, "pair");
-  const least = isMirrored
-    ? wireBytesOf(valueBytes) * (writes ?? Number(workload === undefined))
-    : 0;
+  const least = isMirrored && workload === undefined ? (valueBytes * rows) / PAYLOAD_SHARE : 0;
   const link = 1_000 * (impairment?.rateKBps ?? 0);
   return async () => {
     const bytes = await bytesSince();

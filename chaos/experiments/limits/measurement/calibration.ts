@@ -16,13 +16,16 @@ import {
 } from "../../../../reports/limits/sweep.ts";
 import { samplesToBound } from "../decision/confidence.ts";
 import { samplesNeeded } from "../decision/samples.ts";
+import { unitOf } from "../load/load.ts";
 import { offeredBy } from "../load/workload.ts";
 import { Backlogged } from "./clients.ts";
 import { linksBetweenSites } from "./conditions.ts";
 import type { Experiment } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
 import { singlesOf } from "./latency.ts";
+import { strideOf, thinned } from "./looks.ts";
 import { untilRedundant } from "./site-loss.ts";
+import { closedLoopOptions, sampledClientsOf } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
 import type { RequestSource } from "./workload-requests.ts";
 
@@ -55,7 +58,9 @@ export function idleMsAt(rttMs: number): number {
 }
 
 /** One client makes fixed operations on a clean, emulated link. */
-export function isPlain({ impairment, rate, workload, bed }: Experiment): boolean {
+export function isPlain(experiment: Experiment): boolean {
+  const { impairment, rate, workload, bed } = experiment;
+  if (sampledClientsOf(experiment, unitOf(experiment)) > 1) return false;
   const { latencyMs, jitterMs, rateKBps, lossPercent = 0, spikes = [] } = impairment ?? NO_DELAY;
   const isClean = latencyMs + jitterMs + rateKBps + lossPercent + spikes.length === 0;
   return isClean && rate === undefined && workload === undefined && !usesRealSites(bed.rig.bed);
@@ -71,10 +76,7 @@ function kindsOf({
   session,
 }: Experiment): readonly Timed[] {
   if (batch !== undefined) return ["write", "read"];
-  const named = objectives.flatMap(({ metric }): Timed[] => {
-    if ("percentile" in metric) return [metric.kind];
-    return metric.kind === "throughput" ? ["write"] : [];
-  });
+  const named = objectives.flatMap(({ metric }) => ("percentile" in metric ? metric.kind : []));
   const main = (request ?? workload) === undefined ? "write" : "request";
   const hasAll = !bed.isRealTime && offeredBy(session.plan.topology).includes("write");
   return [...new Set<Timed>([main, ...named, ...(hasAll ? (["write", "read"] as const) : [])])];
@@ -170,22 +172,31 @@ export async function timeWithoutDistance(
     const all: Measurement["withoutDistance"] = {};
     for (const kind of kindsOf(experiment)) {
       const rate = requests === null || kind === "request" ? experiment.rate : undefined;
+      const clients = sampledClientsOf(experiment, kind);
+      const stride = strideOf(rate, clients);
       const wanted = objectives.map(({ metric }) => {
         if (metric.kind !== kind) return 0;
         return isBaseReplaced(experiment) ? experiment.samples : 2 * samplesNeeded(metric);
       });
       const count = Math.ceil(
-        Math.max(REFERENCE.fewest, REFERENCE.openLoopSeconds * (rate ?? 0), ...wanted),
+        Math.max(
+          REFERENCE.openLoopSeconds * (rate ?? 0),
+          stride * Math.max(REFERENCE.fewest, ...wanted),
+        ),
       );
       const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
-      const ms = await time(experiment, sourceOf(experiment, kind, requests), {
+      const source = {
+        ...sourceOf(experiment, kind, requests),
+        ...closedLoopOptions(experiment, clients),
+      };
+      const ms = await time(experiment, source, {
         count,
         rate,
         idleMs,
         isOver: () => Date.now() > endsAt,
         onSaturated,
       });
-      all[kind] = ms.map((latency) => Number((latency + ownMs).toFixed(3)));
+      all[kind] = thinned(ms, stride).map((latency) => Number((latency + ownMs).toFixed(3)));
     }
     return all;
   };

@@ -13,6 +13,7 @@ import { type Choice, readBack } from "../../../../harness/workload/choice.ts";
 import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
 import type { Seat } from "../../../../harness/workload/loops.ts";
 import { createRecorder, type Recorder } from "../../../../harness/workload/recorder.ts";
+import { RECORD_BYTES } from "../load/load.ts";
 import { type DatabaseOptions, databaseOn } from "./database.ts";
 import type { Testbed } from "./testbed.ts";
 
@@ -33,7 +34,7 @@ export class Backlogged extends Incomplete {
 }
 
 export interface LoadOptions {
-  readonly valueBytes?: number | undefined;
+  readonly valueBytes: number;
   /** The guest is the default one. */
   readonly isCompacted?: boolean;
   /** For a server that may lock rows: the most clients that write at once, each to its own key. */
@@ -84,13 +85,16 @@ export class Load {
   readonly newKeysMax: number;
   readonly #overwrittenKeys: number;
   readonly #padding: string;
+  readonly #scale: number;
   readonly #fillerPadding = paddingOf(FILLER_BYTES);
   readonly #database: DatabaseOptions | undefined;
   #keys = 0;
   #overwrites = 0;
 
-  constructor(bed: Testbed, options: LoadOptions = {}) {
-    const { valueBytes = VALUE_BYTES, isCompacted = false, writers } = options;
+  constructor(bed: Testbed, options: LoadOptions) {
+    const { isCompacted = false, writers } = options;
+    const valueBytes = Math.min(options.valueBytes, RECORD_BYTES);
+    this.#scale = options.valueBytes / valueBytes;
     this.#database = options.database;
     const mostBytes = isCompacted && valueBytes > VALUE_BYTES ? UNCOMPACTED_BYTES : Infinity;
     const keysWithin = ({ keys, bytes }: Record<"keys" | "bytes", number>): number =>
@@ -158,6 +162,7 @@ export class Load {
       dial,
       valueBytes: this.#padding.length,
       logKey: "o0",
+      scale: this.#scale,
       charge: this.#bed.chargeMirror,
     };
     return { recorder, dial: databaseOn(store, this.#database) };

@@ -5,12 +5,14 @@
  * One flush runs at a time, and commits that arrive during it share the next. At Level 2 a read
  * waits for no flush. At Level 3 it goes to the guest, whose replies wait for the standby.
  */
+
 import type {
   Clock,
   DialOptions,
   Ending,
   SystemSession,
 } from "../../../../harness/rig/connection.ts";
+import { RECORD_BYTES } from "../load/load.ts";
 import type { Testbed } from "./testbed.ts";
 
 export interface DatabaseOptions {
@@ -27,6 +29,8 @@ interface Store {
   /** A flush of up to `valueBytes` keeps its own key. A larger one overwrites `logKey`. */
   readonly valueBytes: number;
   readonly logKey: string;
+  /** The bytes that each character of a value stands for. Over 1 if a write exceeds a record. */
+  readonly scale: number;
   readonly charge: Testbed["chargeMirror"];
 }
 
@@ -36,8 +40,6 @@ interface Commit {
   readonly done: (ending: Ending) => void;
 }
 
-/** The largest value that the guest stores. */
-const RECORD_BYTES = 32_768;
 /** As much as a host lets its guest have in flight. */
 const FLUSH_BYTES_MAX = 16 * 1_024 * 1_024;
 /** A large flush on a thin link takes long, and sending it again would not help. */
@@ -142,17 +144,21 @@ class Database {
   #flushLog(): void {
     const [first] = this.#waiting;
     if (first === undefined) return;
-    const { charge, valueBytes, logKey } = this.#store;
+    const { charge, valueBytes, logKey, scale } = this.#store;
     this.#isFlushing = true;
     const commits = this.#takeCommits();
-    const text = commits.map(({ value }) => value).join("");
-    const key = text.length <= valueBytes ? first.key : logKey;
-    if (charge === undefined || text.length <= RECORD_BYTES) {
-      this.#write(key, text, commits);
+    const length = commits.reduce((sum, { value }) => sum + value.length, 0);
+    const bytes = Math.round(scale * length);
+    const key = length <= valueBytes ? first.key : logKey;
+    let text = "";
+    for (const { value } of commits)
+      if (charge === undefined || text.length < RECORD_BYTES) text += value;
+    if (charge === undefined || bytes <= RECORD_BYTES) {
+      this.#write(key, text.padEnd(bytes, text), commits);
       return;
     }
     // The guest would flush each record by itself, so the others are only charged to the link.
-    charge({ bytes: text.length, sentBytes: RECORD_BYTES }, () =>
+    charge({ bytes, sentBytes: RECORD_BYTES }, () =>
       this.#write(key, text.slice(0, RECORD_BYTES), commits),
     );
   }
@@ -160,7 +166,7 @@ class Database {
   #takeCommits(): readonly Commit[] {
     let bytes = 0;
     const last = this.#waiting.findIndex(({ value }) => {
-      bytes += value.length;
+      bytes += this.#store.scale * value.length;
       return bytes >= FLUSH_BYTES_MAX;
     });
     return this.#waiting.splice(0, last < 0 ? Infinity : last + 1);

@@ -12,12 +12,13 @@ import type { Timed } from "../../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
 import { isQueueing, latenciesOf } from "../decision/samples.ts";
+import { unitOf } from "../load/load.ts";
 import type { RequestShape } from "../load/request-shape.ts";
 import { watchBandwidth } from "./bandwidth.ts";
 import { Backlogged, Incomplete, type Request } from "./clients.ts";
 import type { Experiment } from "./experiment.ts";
-import { nextLook } from "./looks.ts";
-import { closedLoopRate } from "./throughput.ts";
+import { nextLook, strideOf, thinned } from "./looks.ts";
+import { closedLoopOptions, closedLoopRate, sampledClientsOf } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
 import { type RequestSource, workloadSource } from "./workload-requests.ts";
 
@@ -104,7 +105,8 @@ export async function measureOperations(experiment: Experiment, point: Measureme
   const write = (index: number) =>
     (index < load.newKeysMax ? load.write : load.overwrite).choose(index);
   // Commits that share a flush are stored as one record, so their keys cannot be read back.
-  const isShared = experiment.isDatabase === true && rate !== undefined;
+  const isShared =
+    experiment.isDatabase && (rate !== undefined || sampledClientsOf(experiment, "write") > 1);
   if (isShared)
     await load.run(load.write, {
       site: "a",
@@ -142,30 +144,40 @@ async function sample(
   kind: Timed,
   source: Pick<RequestSource, "seat" | "next"> & { readonly rate: number | undefined },
 ): Promise<void> {
-  const { bed, session, impairment, request, pause, samplingEndsAt } = experiment;
+  const { bed, session, request, pause, samplingEndsAt } = experiment;
   const { watch = (work) => work() } = experiment;
   const { rate } = source;
-  const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
-  if (rate !== undefined) point.openLoop = { perSecond: rate, meanStallMs };
+  const clients = sampledClientsOf(experiment, kind);
+  const stride = strideOf(rate, clients);
+  Object.assign(point, loopOf(experiment, rate, clients));
 
   const isOver = (): boolean => Date.now() > (samplingEndsAt ?? Infinity);
-  const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause, isOver });
+  const loop = clients === 1 ? { pause } : closedLoopOptions(experiment, clients);
+  const timed = new TimedRequests(bed.rig, { ...source, ...loop, seed: session.plan.seed, isOver });
   const stopCounting = await countBandwidth(experiment, point, kind, timed);
   const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
-  const leadIn = Math.floor(LEAD_IN_S * (rate ?? 0));
+  const leadIn = Math.floor(LEAD_IN_S * (rate ?? 0)) + clients - 1;
   const keep = (count: number): void => {
-    const latencies = timed.latencies.slice(leadIn, Math.min(leadIn + count, timed.endedInOrder));
+    const latencies = timed.latencies.slice(
+      leadIn,
+      Math.min(leadIn + stride * count, timed.endedInOrder),
+    );
     // The application's time needs no connection, so it is added instead of waited for.
-    const ms = latencies.map((latency) => Number((latency + ownMs).toFixed(3)));
+    const ms = thinned(latencies, stride).map((latency) => Number((latency + ownMs).toFixed(3)));
     if (kind === "request") point.requests = { ms, ownMs, failed: timed.failed };
     else point[`${kind}sMs`] = ms;
   };
   let hasCapacity = false;
   let goal = nextLook(experiment, point, kind, 0);
-  const stopReporting = reportProgress(experiment, { kind, timed, ownMs, goal: () => goal ?? 0 });
+  const stopReporting = reportProgress(experiment, {
+    kind,
+    timed,
+    ownMs,
+    goal: () => stride * (goal ?? 0),
+  });
   try {
     while (goal !== null) {
-      const count: number = leadIn + goal;
+      const count: number = leadIn + stride * goal;
       await watch(() => timed.runTo(count));
       keep(goal);
       if (!hasCapacity && isQueueing(kind, point)) {
@@ -195,6 +207,18 @@ async function sample(
   }
 }
 
+/** What a point stores about the way in which its requests arrived. */
+function loopOf(
+  { impairment }: Experiment,
+  rate: number | undefined,
+  clients: number,
+): Pick<Measurement, "openLoop" | "clients"> {
+  if (rate === undefined) return clients === 1 ? {} : { clients };
+  const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
+  const stride = strideOf(rate);
+  return { openLoop: { perSecond: rate, meanStallMs, ...(stride > 1 && { stride }) } };
+}
+
 /** Returns the function that ends the count and stores it. Only its first call has an effect. */
 async function countBandwidth(
   experiment: Experiment,
@@ -202,8 +226,8 @@ async function countBandwidth(
   kind: Timed,
   timed: TimedRequests,
 ): Promise<() => Promise<void>> {
-  const { request, workload, isCounted, isAsked } = experiment;
-  const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
+  const { isCounted, isAsked } = experiment;
+  const isMainLoad = kind === unitOf(experiment);
   // Counting slows the simulator, so a range does it only on request.
   let since =
     isMainLoad && (isCounted === true || isAsked === true)

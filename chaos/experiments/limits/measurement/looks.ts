@@ -3,12 +3,14 @@
  * which the objectives are checked. After each look, `nextLook` either ends the sampling or names
  * the next count.
  */
-import type { Doubt } from "../../../../reports/limits/curves.ts";
+
+import type { Doubt, Judgement } from "../../../../reports/limits/curves.ts";
 import type { Timed } from "../../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { samplesToBound } from "../decision/confidence.ts";
 import { judge } from "../decision/decision.ts";
-import { samplesWanted } from "../decision/samples.ts";
+import { samplesPerSecond, samplesWanted } from "../decision/samples.ts";
+import { SAMPLED_RATE_MAX } from "../load/load.ts";
 import type { Experiment } from "./experiment.ts";
 
 /** The samples to take of a kind of request that no objective names. */
@@ -23,7 +25,11 @@ const OPEN_LOOP_MIN_S = 3;
  * false yes, so the later ones are far apart.
  */
 const LOOKS = [1, 1.9, 2.4, 5, 12, 30];
-/** Bounds the time spent on an undecided point when `--samples` is not given. */
+/** Of the requests that many clients have in flight together. */
+const SAMPLES_OF_A_ROUND = 32;
+/** Bounds the memory of a point. */
+const KEPT_MAX = 600_000;
+/** Ends the usual looks of an undecided point when `--samples` is not given. */
 const OPERATIONS_MAX = 60_000;
 /** The errors that more samples can change. */
 const SAMPLED: readonly (Doubt | undefined)[] = ["few", "close", "tail", "shape", "queue"];
@@ -32,7 +38,14 @@ const IN_RANGE = { real: 2, simulated: 8 } as const;
 
 type Sampling = Pick<
   Experiment,
-  "samples" | "objectives" | "isAdaptive" | "isAsked" | "request" | "basis"
+  | "samples"
+  | "objectives"
+  | "isAdaptive"
+  | "isAsked"
+  | "request"
+  | "basis"
+  | "workload"
+  | "samplingEndsAt"
 > & {
   readonly bed: { readonly isRealTime: boolean };
 };
@@ -42,7 +55,17 @@ type Sampling = Pick<
  * @returns the number of samples at the next look, or null to stop sampling
  */
 export function nextLook(
-  { bed, samples, objectives = [], isAdaptive, isAsked, request, basis }: Sampling,
+  {
+    bed,
+    samples,
+    objectives = [],
+    isAdaptive,
+    isAsked,
+    request,
+    workload,
+    basis,
+    samplingEndsAt,
+  }: Sampling,
   point: Measurement,
   kind: Timed,
   taken: number,
@@ -51,10 +74,10 @@ export function nextLook(
   const isInBatch = kind !== "request" && (basis?.batch?.[`${kind}s`] ?? 0) > 0;
   const own = objectives.filter(({ metric }) =>
     metric.kind === "throughput"
-      ? kind === "write"
+      ? kind === (request === undefined && workload === undefined ? "write" : "request")
       : metric.kind === kind || (metric.kind === "request" && isInBatch),
   );
-  const steady = Math.ceil(OPEN_LOOP_MIN_S * (point.openLoop?.perSecond ?? 0));
+  const steady = Math.ceil(OPEN_LOOP_MIN_S * samplesPerSecond(point));
   if (own.length === 0 || (bed.isRealTime && isOnlyShown(point, kind, basis)))
     return taken === 0 ? Math.max(FEW_SAMPLES, kind === "read" ? 0 : steady) : null;
   if (taken === 0) return Math.max(steady, Math.min(FIRST_LOOK, samples));
@@ -77,12 +100,30 @@ export function nextLook(
     Math.max(usual, most, isAsked === true ? Math.min(2 * least, OPERATIONS_MAX) : 0),
   );
   const next = LOOKS.map((times) => Math.ceil(times * least)).find((count) => count > taken);
-  if (next === undefined || taken >= last) return null;
-  return Math.min(next, last);
+  if (next !== undefined && taken < last) return Math.min(next, last);
+  const hasTime = isAsked === true && samplingEndsAt !== undefined;
+  return hasTime ? lookInOvertime(judgements, taken) : null;
+}
+
+/** The distance that was asked about uses its time while only the samples are in the way. */
+function lookInOvertime(judgements: readonly Judgement[], taken: number): number | null {
+  const isOpen = judgements.some(
+    ({ doubt }) => doubt === "few" || doubt === "close" || doubt === "queue",
+  );
+  return isOpen && taken < KEPT_MAX ? Math.min(KEPT_MAX, 3 * taken) : null;
 }
 
 /** The estimate does not use these samples of real processes, which are only shown beside it. */
 function isOnlyShown({ isPlain }: Measurement, kind: Timed, basis: Sampling["basis"]): boolean {
   if (basis?.source === "simulated") return true;
   return isPlain === true && (basis?.source === "calculated" || basis?.stated?.kind === kind);
+}
+
+/** One request in this many is kept as a sample. Those between share its flush, and add nothing. */
+export function strideOf(rate = 1, clients = 1): number {
+  return Math.ceil(Math.max(rate / SAMPLED_RATE_MAX, clients / SAMPLES_OF_A_ROUND));
+}
+
+export function thinned(latencies: readonly number[], stride: number): readonly number[] {
+  return latencies.filter((_, index) => index % stride === 0);
 }

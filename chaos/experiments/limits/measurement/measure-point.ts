@@ -12,6 +12,7 @@ import { hostedGuestOf, systemOf } from "../../../../harness/systems/registry.ts
 import { bootMsOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { withGuestRate } from "../../../plan/rate.ts";
+import { RECORD_BYTES, unitOf } from "../load/load.ts";
 import { offeredBy } from "../load/workload.ts";
 import type { Trial } from "../question/method.ts";
 import { countRoundTrips, inOnePlace, isPlain, timeWithoutDistance } from "./calibration.ts";
@@ -26,6 +27,7 @@ import { addFigures, checkTimedWrites } from "./point-checks.ts";
 import { countLoad, measureResync } from "./resync-trial.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
 import { clientCountsOf, measureThroughput, USUAL_CLIENTS } from "./throughput.ts";
+import type { RequestSource } from "./workload-requests.ts";
 
 const ROUND_TRIPS = 15;
 const IDLE_US = 200_000;
@@ -52,6 +54,7 @@ export function emptyPoint(experiment: Experiment): Measurement {
     incomplete: null,
     ...(isPlain(experiment) && { isPlain: true }),
     ...flawsOf(experiment),
+    ...(experiment.bytes && { recorded: experiment.bytes }),
   };
 }
 
@@ -195,8 +198,8 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
       if (canWrite(experiment)) await measureOperations(watched, point);
       if (requests !== null) await measureRequests(watched, point, requests);
     });
-    if (canWrite(experiment) && experiment.isLatencyOnly !== true)
-      await addThroughputs(experiment, point);
+    if (canWrite(experiment) && experiment.isLatencyOnly !== true && !experiment.isBytesOnly)
+      await addThroughputs(experiment, point, requests);
   } finally {
     if (bed.isRealTime) point.overload = machine.overload(0);
     point.falseFailovers = countFailovers(rig, startedAt);
@@ -232,20 +235,36 @@ async function warmUp({ bed, load, session }: Experiment): Promise<void> {
 }
 
 /** Those that an objective names are also measured without distance. */
-async function addThroughputs(experiment: Experiment, point: Measurement): Promise<void> {
+async function addThroughputs(
+  experiment: Experiment,
+  point: Measurement,
+  requests: RequestSource | null,
+): Promise<void> {
   const asked = clientCountsOf(experiment.objectives);
-  const writes = writesOf(experiment);
-  for (const clients of new Set([USUAL_CLIENTS, ...asked])) {
-    const found = await impaired(experiment, () => measureThroughput(experiment, writes, clients));
-    if (clients === USUAL_CLIENTS) point.writesPerSecondAt32 = found.perSecond;
-    if (!asked.includes(clients)) continue;
+  const unit = unitOf(experiment);
+  const source = requests ?? writesOf(experiment);
+  // Nobody asked for this figure, so large writes must not flood the link for it.
+  if (
+    (unit === "request" || !asked.includes(USUAL_CLIENTS)) &&
+    experiment.valueBytes <= RECORD_BYTES
+  ) {
+    const usual = await impaired(experiment, () =>
+      measureThroughput(experiment, writesOf(experiment), USUAL_CLIENTS, "write"),
+    );
+    point.writesPerSecondAt32 = usual.perSecond;
+  }
+  for (const clients of asked) {
+    const found = await impaired(experiment, () =>
+      measureThroughput(experiment, source, clients, unit),
+    );
+    if (clients === USUAL_CLIENTS && unit === "write") point.writesPerSecondAt32 = found.perSecond;
     point.throughputs = [...(point.throughputs ?? []), found];
     if (experiment.isAsked !== true || usesRealSites(experiment.bed.rig.bed)) continue;
     // The link keeps its bandwidth, which is no cost of its length.
     const clean = { ...experiment, impairment: null };
     const near = await inOnePlace(
       experiment,
-      () => measureThroughput(clean, writes, clients),
+      () => measureThroughput(clean, source, clients, unit),
       experiment.impairment?.rateKBps,
     );
     found.withoutDistance = near.perSecond;

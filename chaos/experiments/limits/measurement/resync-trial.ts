@@ -20,6 +20,7 @@ import { FILLER_BYTES, Incomplete } from "./clients.ts";
 import { impaired } from "./conditions.ts";
 import type { Experiment } from "./experiment.ts";
 import { prepareRequests, writesOf } from "./latency.ts";
+import { closedLoopOptions } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
 
 /** How much to copy: what the link's spare bandwidth carries in `seconds`, within these bounds. */
@@ -35,7 +36,7 @@ const LATE_PARTS = [0.35, 0.65, 0.95] as const;
 /** 64 MiB of memory and a volume of 128 MiB, which a WebAssembly guest needs to hold the filler. */
 const ROOM = { memoryPages: 1_024, volumeBlocks: 32_768 } as const;
 /** The load first runs alone for at least this many requests and seconds, to count its bytes. */
-const NEED = { requests: 20, seconds: 1 } as const;
+const NEED = { requests: 20, rounds: 4, seconds: 1 } as const;
 /** The longest wait for an event. A slower copy gets under a fifteenth of the spare bandwidth. */
 const PATIENCE_US = 60_000_000;
 /** The load starts this long before the copy. What it writes until then is copied uncounted. */
@@ -58,13 +59,26 @@ export function resyncSpecOf(spec: ClusterSpec, bed: string, scale = 1): Cluster
   return { ...spec, level: 2, ...(!hasRoom && ROOM) };
 }
 
+function startLoad(experiment: Experiment, source: Source): TimedRequests {
+  const { bed, session, rate, clients } = experiment;
+
+  return new TimedRequests(bed.rig, {
+    ...source,
+    rate,
+    ...closedLoopOptions(experiment, clients),
+    seed: session.plan.seed,
+  });
+}
+
 /** Bytes a second. Null if the bed cannot count them. */
 async function measureNeed(experiment: Experiment, source: Source): Promise<number | null> {
-  const { bed, session, rate } = experiment;
-  const requests = new TimedRequests(bed.rig, { ...source, rate, seed: session.plan.seed });
+  const { rate, clients } = experiment;
+  const requests = startLoad(experiment, source);
   const neededSince = await watchBandwidth(experiment, requests);
   try {
-    await requests.runTo(Math.max(NEED.requests, Math.ceil(NEED.seconds * (rate ?? 0))));
+    await requests.runTo(
+      Math.max(NEED.requests, NEED.rounds * clients, Math.ceil(NEED.seconds * (rate ?? 0))),
+    );
     await requests.finish();
     return (await neededSince())?.needed ?? null;
   } finally {
@@ -116,9 +130,10 @@ export async function measureResync(
   return impaired(withSteadyDelay(withSettledLoss(experiment, copiedBytes)), async () => {
     const openedAt = await untilEvent(rig, await rig.start(standby), "session", "open");
     await rig.until(openedAt + 1_000 * timingOf(spec).rejoin - HEAD_START_US);
-    const requests = new TimedRequests(rig, { ...source, rate, seed: spec.seed });
+    const requests = startLoad(experiment, source);
     try {
-      await requests.start();
+      // The bytes of a recording are taken from the link afterwards.
+      if (experiment.bytes === undefined) await requests.start();
       const startedAt = await untilEvent(rig, openedAt, "resync", "started");
       return {
         dataBytes,

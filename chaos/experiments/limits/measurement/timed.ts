@@ -33,6 +33,8 @@ export interface TimedOptions {
   readonly seed: number;
   /** The client waits this long after each operation. That is no part of the latency. */
   readonly idleMs?: number | undefined;
+  /** How long a client of a closed loop works by itself before its next request. */
+  readonly thinkMs?: (() => number) | undefined;
   /** Asked before each request of a closed loop, which waits for the promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
   /** Asked after each request. Once it is true, `runTo` returns early. */
@@ -153,8 +155,10 @@ export class TimedRequests {
     if (this.#started >= count || this.#isOver) return;
     const start = (): void => this.#start(this.#rig.now(), () => this.#closedLoop(count));
     const paused = this.#options.pause?.() ?? null;
-    if (paused === null) start();
-    else void paused.then(start);
+    const thinkUs = Math.round(1_000 * (this.#options.thinkMs?.() ?? 0));
+    if (paused !== null) void paused.then(start);
+    else if (thinkUs > 0) this.#rig.clientClock.after(thinkUs, start);
+    else start();
   }
 
   /** A request is timed from when it was due, so a late start counts against it. */

@@ -9,7 +9,6 @@ import { HarnessError } from "../../../../harness/support/errors.ts";
 import { DRIVER_PACE } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
 import { dialFor } from "../../../../harness/workload/clients/own-operations.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
 import type { Script, Seat } from "../../../../harness/workload/loops.ts";
 import { createRecorder } from "../../../../harness/workload/recorder.ts";
 import { workloadOf } from "../../../../harness/workload/registry.ts";
@@ -44,7 +43,7 @@ export function workloadSource(
   rig: Rig,
   spec: ClusterSpec,
   choice: WorkloadChoice,
-  valueBytes = VALUE_BYTES,
+  valueBytes: number,
 ): RequestSource {
   const { name, options } = choice;
   const recorder = createRecorder(

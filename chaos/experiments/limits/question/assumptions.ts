@@ -2,11 +2,12 @@
  * Lists the inputs that a `faultline limits` answer depends on, such as the write size and the
  * flush time. Each is marked as given by the user or as a default. The reports print the list.
  */
+
 import { hasCapability } from "../../../../harness/systems/registry.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import type { Assumption } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
+import type { AskedLoad } from "../load/load.ts";
 import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 import { flagOf, type SweepFlags } from "./flags.ts";
 import type { Settings } from "./settings.ts";
@@ -36,16 +37,15 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
         ? " in a resync, and at most that of --base-latency"
         : " in a resync; otherwise part of --base-latency";
   const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and queue"}`;
-  const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
+
   const { routeFactor, given } = description;
-  return [
+  const all: Assumption[] = [
     ...(method.isDatabase === true
       ? [of("application", "guest", "an ordinary database with one log")]
       : []),
     of("time without distance", "baseLatency", isMeasured ? "as measured" : processing),
     of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),
-    of("rate", "rate", "one client, without pauses", " a second"),
-    ...(hasOwnValues ? [] : [of("write size", "valueBytes", `${VALUE_BYTES} bytes`, " bytes")]),
+    ...ofLoad(method, of),
     of("bandwidth", "bandwidth", "unlimited"),
     ...(given === "distance" ? [of("route factor", "routeFactor", String(routeFactor))] : []),
     ofLink("jitter", " ms"),
@@ -58,6 +58,30 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
           of("guest's start-up", "bootMs", "none", " ms"),
         ]
       : [{ name: "flush", value: ownDisk, isDefault: true }]),
-    of("objectives", "objective", method.objectives.map(({ text }) => text).join(", ")),
+    of(
+      "objectives",
+      "objective",
+      method.objectives.map(({ text }) => text).join(", ") || "enough bandwidth",
+    ),
+  ];
+  return all.filter(({ flag = "" }) => !method.isBytesOnly || !OF_COMMITS.includes(flag));
+}
+
+const OF_COMMITS = ["--guest", "--base-latency", "--request", "--rate"];
+
+function ofLoad(
+  { clients, valueBytes, bytes, workload }: AskedLoad,
+  of: (name: string, flag: keyof SweepFlags, usual: string, unit: string) => Assumption,
+): Assumption[] {
+  const rate = of(
+    "rate",
+    "rate",
+    `${clients === 1 ? "one client" : `${clients} clients`}, without pauses`,
+    " a second",
+  );
+  const hasOwnSize = bytes !== undefined || traitsOf(workload?.name).replacesProbe;
+  return [
+    { ...rate, isDefault: rate.isDefault && clients === 1 },
+    ...(hasOwnSize ? [] : [of("write size", "valueBytes", `${valueBytes} bytes`, " bytes")]),
   ];
 }

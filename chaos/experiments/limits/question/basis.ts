@@ -8,11 +8,11 @@ import { timingOf } from "../../../../harness/rig/sites.ts";
 import { hasCapability } from "../../../../harness/systems/registry.ts";
 import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
 import { GUESTS, guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
 import { WORKLOADS } from "../../../../harness/workload/registry.ts";
 import type { Objective, Timed } from "../../../../reports/limits/objective.ts";
 import type { Basis, Sweep } from "../../../../reports/limits/sweep.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
+import { summaryOfLoad } from "../load/load.ts";
 import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 import { badFlag, read, type SweepFlags } from "./flags.ts";
 import type { Settings } from "./settings.ts";
@@ -22,7 +22,7 @@ const EXAMPLE = "--distance 150mi --base-latency 4ms, or with its median: --base
 /** @throws UsageError */
 export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: string): Basis {
   const { method, sites, timeLimitMs, timeoutMs, system, description } = settings;
-  const { request, batch, flush, objectives, valueBytes = VALUE_BYTES } = method;
+  const { request, batch, flush, objectives, valueBytes } = method;
   const { a = [DEFAULT_HARDWARE.flushMs], b = a } = flush ?? {};
   const flushMs = Array.from({ length: Math.max(a.length, b.length) }, (_, index) =>
     Math.max(a[index % a.length] ?? 0, b[index % b.length] ?? 0),
@@ -41,10 +41,11 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
   return {
     source: sourceOf(settings, bed),
     ...(baseLatency !== undefined && {
-      stated: statedBase(baseLatency, objectives, (request ?? batch)?.ownMs),
+      stated: statedBase(baseLatency, objectives, description.request, (request ?? batch)?.ownMs),
     }),
     ...(request && { operations: [...request.operations] }),
     ...(batch && { batch }),
+    load: summaryOfLoad(method),
     valueBytes,
     ...(failover && { rttMaxMs: longestRtt(settings) }),
     processingMs: DEFAULT_HARDWARE.processingMs,
@@ -95,6 +96,7 @@ export function withStatedBase(
   const stated = statedBase(
     text,
     objectives,
+    sweep.request,
     (sweep.basis.batch ?? sweep.measurements[0]?.requests)?.ownMs,
   );
   const assumptions = sweep.assumptions?.map((assumption) =>
@@ -113,11 +115,12 @@ export function withStatedBase(
 function statedBase(
   text: string,
   objectives: readonly Objective[],
+  request: string | undefined,
   ownMs = 0,
 ): NonNullable<Basis["stated"]> {
   const kinds = objectives.flatMap(({ metric }): Timed[] => {
     if ("percentile" in metric) return [metric.kind];
-    return metric.kind === "throughput" ? ["write"] : [];
+    return metric.kind === "throughput" ? [request === undefined ? "write" : "request"] : [];
   });
   const [kind, other] = new Set(kinds);
   if (kind === undefined)

@@ -47,6 +47,9 @@ const VALUE_BYTES: Reader = (text) => (/^\d+$/.test(text) ? Number(text) : BYTES
 /** Digits with a comma, a space, an apostrophe or a second point among them. */
 export const SEPARATED: RegExp = /^\s*\d+(?:\.\d+\.|(?:\.\d+)?[,\s'’_])\d/;
 export const SEPARATOR_RULE = "takes a decimal point, and no separator of thousands";
+export const RATE_MAX = 100_000;
+/** A shorter value could not be unique. */
+export const WRITE_BYTES = { min: 16, max: 1_048_576 } as const;
 const POINTS_MAX = 40;
 const SPIKES_MAX = 12;
 const SPIKE_EXAMPLE = '--jitter "1ms, 0.5% from 60ms to 80ms"';
@@ -70,14 +73,14 @@ const QUANTITIES = {
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
   level: { example: "2,3", min: 2, max: 3 },
   samples: { example: "2000", min: 20, max: 200_000 },
-  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: readPerSecond },
+  rate: { example: "200", min: 1, max: RATE_MAX, unit: "/s", units: readPerSecond },
+  loadInterval: { example: "5s", min: 1, max: 86_400_000, unit: "ms", units: TIME_WITH_UNIT },
   bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
   baseLatency: { example: "4ms", max: 1e9, unit: "ms", units: TIME_WITH_UNIT },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
   bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: readBandwidth },
-  // A shorter value could not be unique. The default guest stores at most 32 KiB.
-  valueBytes: { example: "8KiB", min: 16, max: 32_768, unit: " bytes", units: VALUE_BYTES },
+  valueBytes: { example: "8KiB", ...WRITE_BYTES, unit: " bytes", units: VALUE_BYTES },
   dataSize: { example: "2TB", min: 1, max: 1e18, unit: " bytes", units: BYTES },
 } as const satisfies Record<string, Quantity>;
 
@@ -92,6 +95,8 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
   readonly workload?: string | undefined;
   readonly workloadOption?: Readonly<Record<string, string>> | undefined;
   readonly ping?: string;
+  readonly load?: string;
+  readonly loadDevice?: string;
   readonly ssh?: string | undefined;
   readonly flush?: readonly string[] | undefined;
   /** In milliseconds. */
@@ -211,6 +216,15 @@ export function readBandwidth(text: string): number | null {
   // iperf's `MBytes/sec` are binary.
   const base = binary !== undefined || unit + per === "Bytes/sec" ? 1_024 : 1_000;
   return (Number(amount) * base ** power) / (isBytes ? 1_000 : 8_000);
+}
+
+/** In bytes a second: `45MB/s`, `200Mbit`, `1TB/day`, `40 GiB per hour`. Null for any other text. */
+export function readByteRate(text: string): number | null {
+  const [, size = "", period = ""] =
+    /^(.*?(?:B|bytes?))\s*(?:\/|per |an? )\s*([a-zA-Z]+)$/.exec(text.trim()) ?? [];
+  const periodMs = /^d(?:ay)?$/i.test(period) ? 86_400_000 : readDurationWithUnit(`1${period}`);
+  const kilobytes = readBandwidth(text) ?? (BYTES(size) ?? 0) / (periodMs ?? Infinity);
+  return kilobytes > 0 && kilobytes < Infinity ? 1_000 * kilobytes : null;
 }
 
 function readIn(units: Units, text: string): number | null {

@@ -3,8 +3,7 @@
 import type { LinkDelay } from "../../../../harness/rig/bed.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
-import type { RequestShape } from "../load/request-shape.ts";
-import type { WorkloadChoice } from "../load/workload.ts";
+import type { AskedLoad } from "../load/load.ts";
 import type { Flushes } from "./flush/flush.ts";
 
 /**
@@ -27,7 +26,7 @@ export interface Outages {
 }
 
 /** What to measure. It is plain data, because it may be sent to a worker in a container. */
-export interface Method {
+export interface Method extends AskedLoad {
   /** Jitter, loss and bandwidth limit between the sites. */
   readonly impairment: LinkDelay | null;
   /** Latency samples to take of each kind: writes, reads and requests. */
@@ -41,16 +40,6 @@ export interface Method {
   readonly basis?: Basis | undefined;
   /** The round trips, if another point of this level has counted them. */
   readonly counts?: Measurement["counts"];
-  readonly request?: RequestShape | undefined;
-  /** Takes the place of `request` if that is too long to repeat. */
-  readonly batch?: Basis["batch"];
-  /** The clients use the model of database.ts, instead of the guest itself. */
-  readonly isDatabase?: boolean;
-  readonly workload?: WorkloadChoice | undefined;
-  /** Requests a second. Without `request` or `workload`, single writes or reads a second. */
-  readonly rate?: number | undefined;
-  /** The size of each written value. */
-  readonly valueBytes?: number | undefined;
   readonly flush?: Flushes | undefined;
   /** Counts the bytes between the sites, even if that takes another proxy. */
   readonly isCounted?: boolean;

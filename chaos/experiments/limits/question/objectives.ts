@@ -4,20 +4,21 @@ import {
   formatDuration,
   readDurationWithUnit,
 } from "../../../../harness/support/input/duration.ts";
+import { readPerSecond } from "../../../../harness/support/input/per-second.ts";
 import {
   type Metric,
   meanOf,
   nameOf,
   type Objective,
 } from "../../../../reports/limits/objective.ts";
-import { readBandwidth } from "./flags.ts";
+import { readByteRate } from "./flags.ts";
 
 const NUMBER = String.raw`\d+(?:\.\d+)?`;
 const TIME = new RegExp(
-  `^(?:(write|read|request)s? ?(?:latency )?(?:p(${NUMBER})|avg|average|mean)|(downtime|resync)) ?(<=?) ?(.+)$`,
+  `^(?:(write|read|request)s? ?(?:latency )?(?:p(${NUMBER})|avg|average|mean)|(downtime|resync|rpo)) ?(<=?) ?(.+)$`,
 );
 const THROUGHPUT = /^throughput(?: ?@ ?(\d+))? ?(>=?) ?(.+)$/i;
-const RATE = new RegExp(`^(${NUMBER}) ?(?:(?:ops|writes|commits)?/s|ops|tps)?$`, "i");
+
 export const CLIENTS_MAX = 10_000;
 const PERCENTILE_MAX = 99.9;
 const YEAR_MS = 365 * 24 * 3_600_000;
@@ -34,7 +35,11 @@ export function parseObjective(typed: string): Objective | null {
   const bound = readDurationWithUnit(days === null ? limit : `${24 * Number(days[1])}h`);
   if (bound === null) return null;
   if (kind !== "write" && kind !== "read" && kind !== "request")
-    return objectiveOf({ kind: span === "resync" ? span : "downtime" }, sign, bound);
+    return objectiveOf(
+      { kind: span === "resync" || span === "rpo" ? span : "downtime" },
+      sign,
+      bound,
+    );
   if (rank === undefined) return objectiveOf(meanOf(kind), sign, bound);
   if (Number(rank) < 1 || Number(rank) > PERCENTILE_MAX) return null;
   return objectiveOf({ kind, percentile: Number(rank) }, sign, bound);
@@ -48,12 +53,12 @@ function throughputOf([
 ]: RegExpExecArray): Objective | null {
   const metric = { kind: "throughput", inFlight: Number(clients) } as const;
   if (metric.inFlight < 1 || metric.inFlight > CLIENTS_MAX) return null;
-  const writes = RATE.exec(amount);
-  if (writes !== null) return objectiveOf(metric, sign, Number(writes[1]));
+  const writes = readPerSecond(amount);
+  if (writes !== null) return objectiveOf(metric, sign, Number(writes.toFixed(6)));
   const objective = objectiveOf(
     metric,
     sign,
-    Number(((readBandwidth(amount) ?? 0) / 1_000).toFixed(6)),
+    Number(((readByteRate(amount) ?? 0) / 1e6).toFixed(6)),
   );
   return (
     objective && {
@@ -67,7 +72,8 @@ function throughputOf([
 function objectiveOf(metric: Metric, sign: string, bound: number): Objective | null {
   if (bound < 0.001 || bound > (metric.kind === "resync" ? YEAR_MS : 1e9)) return null;
   const unit = metric.kind === "throughput" ? "/s" : "ms";
-  const limit = metric.kind === "resync" ? formatDuration(bound) : `${bound}${unit}`;
+  const limit =
+    metric.kind === "resync" || metric.kind === "rpo" ? formatDuration(bound) : `${bound}${unit}`;
   const text = `${nameOf(metric)} ${sign} ${limit}`;
   return { text, metric, bound, isInclusive: sign.endsWith("=") };
 }

@@ -17,15 +17,14 @@ import { accelerator } from "../../../../harness/systems/vm/guests/image/qemu.ts
 import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../../harness/workload/registry.ts";
-import { traitsOf } from "../../../../harness/workload/traits.ts";
-import type { Objective } from "../../../../reports/limits/objective.ts";
+import { isOnlyRecovery, type Objective, ofMirror } from "../../../../reports/limits/objective.ts";
 import type { Sweep } from "../../../../reports/limits/sweep.ts";
 import { parseSites, type Sites } from "../../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../../plan/topology.ts";
 import { planOf } from "../../../run/suite/options.ts";
 import { samplesNeeded } from "../decision/samples.ts";
-import { OPERATIONS_MAX, parseRequest, REQUEST_EXAMPLE } from "../load/request-shape.ts";
+import { REQUEST_EXAMPLE } from "../load/request-shape.ts";
 import { offeredBy } from "../load/workload.ts";
 import { cautionsOf } from "./cautions.ts";
 import {
@@ -40,6 +39,7 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
+import { askedLoadOf, LOAD_EXAMPLE, type Loaded } from "./load-flags.ts";
 import type { Method } from "./method.ts";
 import { withNativeDefaults } from "./native-defaults.ts";
 import { CLIENTS_MAX, parseObjective } from "./objectives.ts";
@@ -82,6 +82,7 @@ export interface Settings {
     | "dataBytes"
     | "link"
     | "sites"
+    | "recording"
   >;
 }
 
@@ -95,19 +96,16 @@ function levelsIn(list: string): number[] {
   return levels.map((level) => read("level", level));
 }
 
-/**
- * @param workload the one that `flags.workload` names, loaded
- * @throws UsageError with a correct example as its hint
- */
-export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd = "."): Settings {
+/** @throws UsageError with a correct example as its hint */
+export function settingsOf(given: SweepFlags, loaded: Loaded = {}, cwd = "."): Settings {
   const flags = withTimeoutOption(given);
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
   // A native guest is an ordinary program, such as PostgreSQL. It cannot run in lockstep.
   const hasProgram = isNative(guestOf(flags));
-  const levels = levelsIn(flags.level ?? (hasProgram ? "2" : "2,3"));
+  const levels = levelsIn(flags.level ?? (hasProgram || loaded.recording ? "2" : "2,3"));
   const system = systemFrom(flags);
   if (system.guest !== undefined) requireGuestFits(system, levels, flags);
-  const method = methodOf(flags, workload, cwd);
+  const method = methodOf(flags, loaded, cwd);
   requireMeasurable(method, system, flags);
   const rtts = roundTripsOf(flags, routeFactor);
   const description = descriptionOf(flags, method, routeFactor);
@@ -116,6 +114,11 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   // For such a question, the HTML report compares Level 2, Level 3 and disaster recovery.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
+  if (!canDr && method.objectives.some(({ metric }) => metric.kind === "rpo"))
+    throw badFlag(
+      `a recovery site needs the pair and round trips of at most ${DR_RTT_MAX_MS}ms`,
+      LOAD_EXAMPLE,
+    );
   const imageBootMs = guestOf(flags).kind !== "image" ? 0 : (guestOf(flags).bootMs ?? 0);
   const sites = rtts.map((rtt) => sitesAt(rtt, flags));
   return {
@@ -129,6 +132,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
       (rtts.length === 1 ? ONE_DISTANCE_MS + levels.length * imageBootMs : Infinity),
     isSearch:
       flags.points === undefined &&
+      ofMirror(method.objectives).length > 0 &&
       (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
     sitesAt(rtt) {
       try {
@@ -142,42 +146,28 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
     hasDr:
       flags.withDr === true || (isQuestion && canDr && !hasProgram && flags.level === undefined),
     method,
-    description: { ...description, canDr },
+    description: { ...description, canDr, recording: loaded.recording },
   };
 }
 
 /** The default time limit for a single distance. A range has none. */
 const ONE_DISTANCE_MS = 180_000;
 
-/** A longer request is estimated as a batch, unless `--rate` or `--samples` asks to repeat it. */
-const REPEATED_MAX = 100;
 /** Enough to meet a wait that one operation in a thousand has. */
 const OPERATIONS_OF_A_MEAN = 3_000;
-const BATCH_EXAMPLE = '--rtt 5ms --request "100000 commits" --objective "request avg < 15m"';
 
 function timeoutOf(spec: ClusterSpec): number {
   return systemOf(spec).timing.unnoticedMs?.(spec) ?? timingOf(spec).silence;
 }
 
-function methodOf(
-  flags: SweepFlags,
-  workload: Method["workload"],
-  cwd: string,
-): Settings["method"] {
-  const longest = (flags.rate ?? flags.samples) === undefined ? REPEATED_MAX : OPERATIONS_MAX;
-  const { request, batch } =
-    flags.request === undefined ? {} : parseRequest(flags.request, longest);
-  if (batch !== undefined && flags.rate !== undefined)
-    throw badFlag(
-      `a batch of over ${OPERATIONS_MAX} operations runs alone: leave out --rate`,
-      BATCH_EXAMPLE,
-    );
-  if (flags.request !== undefined && workload !== undefined)
-    throw badFlag("give only one of --request and --workload", REQUEST_EXAMPLE);
+function methodOf(flags: SweepFlags, loaded: Loaded, cwd: string): Settings["method"] {
+  const given = objectivesOf(flags.objective ?? []);
+  const load = askedLoadOf(flags, given, loaded);
+  const { request, batch, workload } = load;
   const usual =
     (flags.request ?? workload) === undefined ? "write p99 < 15ms" : "request p99 < 200ms";
-  const objectives = objectivesOf(flags.objective ?? [usual]);
-  const needed = Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
+  const objectives = given.length > 0 || load.isBytesOnly ? given : objectivesOf([usual]);
+  const needed = Math.max(1, ...objectives.map(({ metric }) => samplesNeeded(metric)));
   const link = impairmentOf(flags);
   const hasMean = batch !== undefined || objectives.some(({ metric }) => "isMean" in metric);
   const fewest =
@@ -191,21 +181,15 @@ function methodOf(
   if (samples < needed) {
     throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
   }
-  const rate = flags.rate === undefined ? undefined : read("rate", flags.rate);
   const isAdaptive = flags.samples === undefined;
   // TCP handshakes are delayed only for a system without VMs. A VM's hosts keep their connections
   // open, and its clients are at its site.
   const impairment =
     systemOf(flags).vms !== undefined ? link : { ...NO_DELAY, ...link, hasHandshake: true };
-  const valueBytes =
-    flags.valueBytes === undefined ? undefined : read("valueBytes", flags.valueBytes);
-  if (valueBytes !== undefined && traitsOf(workload?.name).replacesProbe)
-    throw badFlag("--value-bytes cannot change the body of a request", REQUEST_EXAMPLE);
   const flush = flags.flush === undefined ? undefined : flushTimesOf(flags.flush, cwd);
   const isCounted =
-    (flags.rate ?? flags.bandwidth ?? flags.valueBytes ?? flags.dataSize) !== undefined;
-  const isDatabase = hasCapability(flags, "pair") && (flags.guest ?? workload) === undefined;
-  const load = { request, batch, isDatabase, workload, rate, valueBytes };
+    (flags.rate ?? flags.bandwidth ?? flags.valueBytes ?? flags.dataSize ?? flags.load) !==
+    undefined;
   return { objectives, samples, isAdaptive, ...load, impairment, flush, isCounted };
 }
 
@@ -257,7 +241,7 @@ function descriptionOf(
 }
 
 function requireMeasurable(
-  { objectives, workload, rate }: Settings["method"],
+  { objectives, workload, rate, isBytesOnly }: Settings["method"],
   system: SystemChoice,
   flags: SweepFlags,
 ): void {
@@ -266,14 +250,21 @@ function requireMeasurable(
   requireMeasured(objectives, {
     hasRequest: (flags.request ?? workload) !== undefined,
     hasRate: rate !== undefined,
+    isBytesOnly,
     hasDataSize: flags.dataSize !== undefined,
   });
+  if (isOnlyRecovery(objectives) && flags.dataSize !== undefined)
+    throw badFlag(
+      "--data-size times a resync of the mirror, which a question about rpo alone leaves out",
+      LOAD_EXAMPLE,
+    );
   const kinds = objectives.map(({ metric }) => metric.kind);
   const example = '--workload http://127.0.0.1:8080/order --objective "request p99 < 200ms"';
   if (hasTakeover === false && kinds.includes("downtime"))
     throw badFlag(`${name} has no takeover, so no downtime to measure`, example);
   const needsWrites =
-    workload === undefined || kinds.some((kind) => kind !== "request" && kind !== "downtime");
+    workload === undefined ||
+    kinds.some((kind) => kind !== "request" && kind !== "downtime" && kind !== "rpo");
   if (!needsWrites || offeredBy(system).includes("write")) return;
   if (system.guest === undefined)
     throw badFlag(`${name} has no client for writes and reads`, example);
@@ -286,9 +277,21 @@ function requireMeasurable(
 /** @throws UsageError for an objective that such a sweep does not measure */
 export function requireMeasured(
   objectives: readonly Objective[],
-  { hasRequest, hasRate, hasDataSize }: Record<"hasRequest" | "hasRate" | "hasDataSize", boolean>,
+  {
+    hasRequest,
+    hasRate,
+    hasDataSize,
+    isBytesOnly,
+  }: Record<"isBytesOnly" | "hasRequest" | "hasRate" | "hasDataSize", boolean>,
 ): void {
   for (const { metric, text } of objectives) {
+    if (isBytesOnly && ("percentile" in metric || metric.kind === "throughput"))
+      throw badFlag(
+        `this load has bytes, not commits, so it cannot answer "${text}". Add the commits a second to --load with --rate, or their --value-bytes to a rate in bytes`,
+        "--rtt 5ms --load iostat.txt --rate 2000",
+      );
+    if (metric.kind === "rpo" && !hasRate && !isBytesOnly)
+      throw badFlag(`"${text}" needs a load: give --load or --rate`, LOAD_EXAMPLE);
     if (metric.kind === "resync" && !hasDataSize)
       throw badFlag(
         `"${text}" needs a sweep with --data-size`,
@@ -321,7 +324,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
     const objective = parseObjective(text);
     if (objective !== null) return objective;
     throw badFlag(
-      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; avg, or p1 to p99.9), downtime and resync\ntake < and a time with a unit.\nThroughput (@1 to @${CLIENTS_MAX} clients) takes > and a rate: 2000/s or 100MB/s.`,
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; avg, or p1 to p99.9), downtime, resync and rpo\ntake < and a time with a unit.\nThroughput (@1 to @${CLIENTS_MAX} clients) takes > and a rate: 2000/s or 100MB/s.`,
       '--objective "write p99 < 15ms"',
     );
   });

@@ -61,7 +61,7 @@ export async function withReference<Result>(
     return impaired({ bed, impairment }, async () => {
       const began = rig.now();
       const timed = new TimedRequests(rig, {
-        ...requestsOf({ load }, request),
+        ...requestsOf({ load, isDatabase: false }, request),
         rate,
         seed,
         idleMs,

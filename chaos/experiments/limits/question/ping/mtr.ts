@@ -1,12 +1,16 @@
 /** Parses a report of mtr (text, CSV, JSON or XML) or of WinMTR. */
+
 import { isIP } from "node:net";
+import { cellsOf } from "../../../../../harness/support/input/csv.ts";
+import { decimalOf } from "../../load/recording/table.ts";
 import { numberOf, type Refuse, type Replies } from "./run.ts";
 
-const HEAD = /\b(?:Snt|Sent)\b.*\b(?:Avg|Avrg)\b/;
+const HEAD = /^(?=.*\b(?:Snt|Sent)\b).*\b(?:Avg|Avrg)\b/;
+const CSV_NAMES = "Mtr_Version Host Hop Ip Loss% Snt Rcv Drop Avg Best Wrst StDev".split(" ");
 /** The header line up to its last column. */
 const COLUMNS = /^.*\b(?:StDev|Wrst|Best|Avg|Last|Gmean|J[a-z]{3}|Drop|Rcv|Snt)\b/;
 /** A numbered hop, a row of WinMTR, or one of `--csv`. */
-const ROW = /^(?:\d+\.(?!\d)|.*\| ?\d+ ?\||"?MTR\.)/;
+const ROW = /^(?:\d+\.(?!\d)|.*\| ?\d+ ?\||(?:.*[,;] ?)?"?MTR\.)/;
 /** Titles, and the further addresses and labels of a hop. */
 const DECORATION =
   /^(?:Start:|Keys:|Packets Pings|My traceroute|\[MPLS|[|`]|WinMTR|(?:AS\S+ )?\S+[.:]\S+(?: \(\S+\))?$)/;
@@ -23,9 +27,10 @@ interface Hop extends Pick<Replies, "unread"> {
 
 /** Only the last hop counts: routers on the way often ignore pings. Null for another tool. */
 export function readMtr(lines: readonly string[], refuse: Refuse): Replies | null {
-  const [hop, other] = [hopOfTable(lines, refuse), hopOfMarkup(lines, refuse)].filter(
-    (found) => found !== null,
-  );
+  const [hop, other] = [
+    hopOfTable(lines.map(withUsualNames), refuse),
+    hopOfMarkup(lines, refuse),
+  ].filter((found) => found !== null);
   if (hop === undefined) return null;
   if (other !== undefined) refuse(severalReports(2));
   const { fields, host = "", target = "", unread } = hop;
@@ -34,7 +39,7 @@ export function readMtr(lines: readonly string[], refuse: Refuse): Replies | nul
   const field = (...names: string[]): number => {
     const text = textOf(names);
     // In a row that was cut short, the columns shift onto the address.
-    return /^\d+[.,]?\d*%?$/.test(text) ? numberOf(text) : Number.NaN;
+    return /^\d+[.,]?\d*%?$/.test(text) ? numberOf(text) : decimalOf(text);
   };
   // A count is whole, so a spreadsheet's separator in it can only be one of thousands.
   const count = (...names: string[]): number => {
@@ -72,22 +77,33 @@ export function readMtr(lines: readonly string[], refuse: Refuse): Replies | nul
 
 const severalReports = (count: number): string => `holds ${count} reports of mtr: keep one run`;
 
+/** A spreadsheet's user may have changed the case of the CSV's head. */
+function withUsualNames(line: string): string {
+  if (!/mtr_version/i.test(line)) return line;
+  return line.replace(
+    /[\w%]+/g,
+    (word) => CSV_NAMES.find((name) => name.toLowerCase() === word.toLowerCase()) ?? word,
+  );
+}
+
 function hopOfTable(lines: readonly string[], refuse: Refuse): Hop | null {
   const heads = lines.filter((line) => !/[{<]/.test(line) && HEAD.test(line));
   const [head] = heads;
   if (head === undefined) return null;
-  const separator = /Snt ?"? ?([,;])/.exec(head)?.[1] ?? /[ |]+/;
+  const separator = /(?:Snt|Avg) ?"? ?([,;])/.exec(head)?.[1] ?? /[ |]+/;
   // The CSV has a column without a name, which white space cannot delimit.
   if (head.includes("Mtr_Version") && typeof separator !== "string")
     refuse("is mtr's CSV without its commas: give the file as mtr wrote it");
   // From the right, because the name of a host may have several words.
-  const cells = (line = ""): string[] =>
-    line
-      .replace(/"|[ |,;]+$/g, "")
-      .split(separator)
-      .map((cell) => cell.trim())
-      .reverse();
-  const names = cells(COLUMNS.exec(head)?.[0]);
+  const cells = (line = ""): string[] => {
+    const trimmed = line.replace(/(?:[ |,;]|"")+$/, "");
+    return (
+      typeof separator === "string"
+        ? cellsOf(trimmed, separator)
+        : trimmed.replaceAll('"', "").split(separator)
+    ).reverse();
+  };
+  const names = cells(head.includes("Mtr_Version") ? head : COLUMNS.exec(head)?.[0]);
   const rows = lines.filter((line) => ROW.test(line));
   const numbers = rows.map((row) => Number.parseInt(cells(row)[names.indexOf("Hop")] ?? row, 10));
   // A hop with several addresses repeats its number.
@@ -97,6 +113,7 @@ function hopOfTable(lines: readonly string[], refuse: Refuse): Hop | null {
   const reports = Math.max(heads.length, restarts.length + 1);
   if (reports > 1) refuse(severalReports(reports));
   const last = rows.at(-1) ?? "";
+
   const fields = new Map(names.map((name, index) => [name, cells(last)[index] ?? ""]));
   return {
     fields,

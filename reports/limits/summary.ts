@@ -1,6 +1,6 @@
 /**
- * Builds the summary of a `faultline limits` report for a single distance. It has four entries:
- * latency, bandwidth, disks and time to resync.
+ * Builds the summary of a `faultline limits` report for a single distance. Its entries are
+ * throughput, latency, bandwidth, disks and time to resync, where the load gives them.
  */
 
 import { isSimulated } from "../../harness/record/beds.ts";
@@ -30,14 +30,16 @@ function askedOf({ sweep, curves }: Findings): readonly Asked[] {
 }
 
 /** Empty for a range of distances. */
-export function fourAnswersOf(findings: Findings): readonly Fact[] {
+export function summaryFactsOf(findings: Findings): readonly Fact[] {
   const { sweep } = findings;
   const asked = askedOf(findings);
   if (asked.length === 0) return [];
+  const isTimed = sweep.basis?.load?.isBytesOnly !== true;
   return [
-    fact("Latency", "latency", asked, latencyOf(asked, findings)),
+    ...throughputFactsOf(asked, findings),
+    ...(isTimed ? [fact("Latency", "latency", asked, latencyOf(asked, findings))] : []),
     fact("Bandwidth", "bandwidth", asked, bandwidthOf(asked, sweep)),
-    { label: "Disks", ...disksOf(sweep) },
+    ...(isTimed ? [{ label: "Disks", ...disksOf(sweep) }] : []),
     fact("Time to resync", "resync", asked, resyncOf(asked, sweep)),
   ];
 }
@@ -45,9 +47,11 @@ export function fourAnswersOf(findings: Findings): readonly Fact[] {
 /** For a short answer: bandwidth and resync if the user's flags ask about them, and the site loss. */
 export function sideAnswersOf(findings: Findings): readonly Fact[] {
   const asked = askedOf(findings);
-  const [, bandwidth, , resync] = fourAnswersOf(findings);
+  const { sweep } = findings;
   const isLoaded = asked.some(
-    ({ curve, point }) => curve.linkUse && (point.openLoop ?? curve.linkUse.link),
+    ({ curve, point }) =>
+      curve.linkUse &&
+      (point.openLoop ?? point.recorded ?? sweep.basis?.load?.rate ?? curve.linkUse.link),
   );
   const lost = asked.filter(({ point }) => point.downtimeMs !== null);
   const siteLoss = {
@@ -56,41 +60,57 @@ export function sideAnswersOf(findings: Findings): readonly Fact[] {
     detail: `down (${bedSourceOf(findings.sweep)}${describeBoot(findings.sweep)}); writes lost: ${eachLevel(lost, ({ point }) => String(point.lostWrites ?? "not checked"))}.`,
   };
   return [
+    ...throughputFactsOf(asked, findings),
     ...loadAnswersOf(findings),
-    ...(bandwidth && isLoaded ? [bandwidth] : []),
-    ...(resync && findings.sweep.dataBytes !== undefined ? [resync] : []),
+    ...(isLoaded ? [fact("Bandwidth", "bandwidth", asked, bandwidthOf(asked, sweep))] : []),
+    ...(asked.length > 0 && sweep.dataBytes !== undefined
+      ? [fact("Time to resync", "resync", asked, resyncOf(asked, sweep))]
+      : []),
     ...(lost.length > 0 ? [siteLoss] : []),
   ];
 }
 
-/** The requests in flight at `--rate`, the ceiling of one row, and the throughput that is lost. */
-export function loadAnswersOf({ curves, sweep }: Findings): readonly Fact[] {
-  const loads = curves.flatMap(({ concurrency }) => concurrency ?? []);
-  const ceilings = loads.flatMap(({ hotRowPerSecond }) => hotRowPerSecond ?? []);
+function throughputFactsOf(asked: readonly Asked[], { curves, sweep }: Findings): readonly Fact[] {
   const rates = curves.flatMap(({ throughput }) => throughput ?? []);
-  const count = (value: number): string =>
-    value < 10 ? String(Number(value.toPrecision(2))) : value.toFixed(0);
-  const source = sampleSourceOf(sweep);
+  if (rates.length === 0) return [];
   const lost = eachLevel(
     rates,
     ({ value, withoutDistance }) =>
       `${Math.max(0, 100 * (1 - value / withoutDistance)).toFixed(0)} %`,
   );
+  const near = eachLevel(rates, (rate) => amountOf(rate.withoutDistance, rate));
+  const time = eachLevel(rates, ({ requestMs }) => describeTime(requestMs));
+  const isInTable = curves.every(({ cost }) => cost?.clients !== undefined);
+  const waits = isInTable
+    ? ""
+    : ` These clients wait ${time} on average; the latency objective is for ${sweep.basis?.load?.rate === undefined ? "one client" : "--rate"}.`;
+  const value = eachLevel(rates, (rate) => amountOf(rate.value, rate));
+  const detail = `is ${lost} below the ${near} without distance (${sampleSourceOf(sweep)}).${waits}`;
+  return [fact("Throughput", "throughput", asked, { value, detail })];
+}
+
+/** The requests in flight at `--rate`, and the ceiling of one row. */
+export function loadAnswersOf({ curves, sweep }: Findings): readonly Fact[] {
+  const loads = curves.flatMap(({ concurrency }) => concurrency ?? []);
+  const ceilings = loads.flatMap(({ hotRowPerSecond }) => hotRowPerSecond ?? []);
+
+  const count = (value: number): string =>
+    value < 10 ? String(Number(value.toPrecision(2))) : value.toFixed(0);
+  const source = sampleSourceOf(sweep);
+
   const facts = [
     {
       label: "In flight",
-      value: eachLevel(loads, ({ inFlight }) => count(inFlight)),
+      // Clients that never pause are all in flight.
+      value: sweep.measurements.some((point) => (point.model ?? point).openLoop)
+        ? eachLevel(loads, ({ inFlight }) => count(inFlight))
+        : "",
       detail: `on average; ${eachLevel(loads, (load) => count(load.inFlightWithoutDistance))} without distance (${source}).`,
     },
     {
       label: "One hot row",
       value: eachLevel(ceilings, count),
-      detail: "updates a second at most (estimated).",
-    },
-    {
-      label: "Throughput",
-      value: eachLevel(rates, (rate) => amountOf(rate.value, rate)),
-      detail: `is ${lost} below the ${eachLevel(rates, (rate) => amountOf(rate.withoutDistance, rate))} without distance (${source}).`,
+      detail: "updates a second at most, under this load (estimated).",
     },
   ];
   return facts.filter(({ value }) => value !== "");
@@ -141,22 +161,49 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   const rateOf = (use: { readonly needed: number } | undefined): string =>
     use === undefined ? "not measured" : describeBitRate(use.needed);
   const value = eachLevel(asked, ({ curve }) => rateOf(curve.linkUse));
+  const load = sweep.basis?.load;
+  const clients =
+    first.curve.throughput?.metric.kind === "throughput"
+      ? first.curve.throughput.metric.inFlight
+      : 1;
+  const hasRate = (first.point.openLoop ?? load?.rate) !== undefined;
   const hasBoth =
-    sweep.basis?.source === "simulated" && !isSimulated(sweep.bed) && first.point.bandwidth;
+    first.point.isLightened !== true &&
+    (hasRate || clients === 1) &&
+    sweep.basis?.source === "simulated" &&
+    !isSimulated(sweep.bed) &&
+    first.point.bandwidth;
   const real = hasBoth
     ? ` (simulated; measured here: ${eachLevel(asked, ({ point }) => rateOf(point.bandwidth))})`
     : ` (${sampleSourceOf(sweep)})`;
-  const needed = `needed${first.point.openLoop === undefined ? " by one client without pauses" : ""}${real}`;
+  const by = hasRate
+    ? ""
+    : ` by ${clients === 1 ? "one client" : `${clients} clients`} without pauses`;
+  const needed =
+    load?.bytes === undefined
+      ? `needed${by}${describeBytesCounted(sweep)}${real}`
+      : "needed by a mirror at the load's peak";
   if (sweep.sites !== undefined)
     return { value, detail: `${needed}. Compare it with the bulk rate.` };
   if (link === null) return { value, detail: `${needed}.` };
   const has = `${needed}; the link has ${describeBitRate(link)}`;
-  if (share === null) return { value, detail: `${has}. Add --rate to check it.` };
+  if (share === null)
+    return { value, detail: clients > 1 ? `${has}.` : `${has}. Add --rate to check it.` };
+  if (load?.isSizeAssumed === true && share < 1)
+    return { value, detail: `${has}. Give --value-bytes or --load to check it.` };
   const shares = eachLevel(
     asked,
     ({ curve }) => `${(100 * (curve.linkUse?.share ?? 0)).toFixed(0)} %`,
   );
   return { value, detail: `${has} (${shares} used).` };
+}
+
+function describeBytesCounted({ isDatabase, basis }: Sweep): string {
+  const size =
+    basis?.load?.isSizeAssumed === true
+      ? ` at an assumed ${basis.load.valueBytes} bytes a write`
+      : "";
+  return (isDatabase === true ? " for the log only" : "") + size;
 }
 
 function disksOf({ flushes, bed, basis, sites: surveyed }: Sweep): Text {
@@ -189,7 +236,7 @@ function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
   const times = asked.find(({ curve }) => curve.resync)?.curve.resync;
   if (
     times?.bytesPerSecond === 0 ||
-    (!times && asked.some(({ curve }) => curve.answers?.bandwidth === "no"))
+    (!times && asked.some(({ curve }) => curve.answers?.resync === "no"))
   )
     return { value: "no end", detail: "The load leaves no room for a resync." };
   if (times === undefined) {

@@ -1,0 +1,63 @@
+/**
+ * Follows a recovery site's backlog through a series of writes, which counts as repeating.
+ *
+ * While the backlog fits the sender's buffer, batches arrive in order. Beyond that the copy stays at
+ * its last consistent state until the whole backlog has arrived (rule DR1). A series does not show
+ * which blocks are written twice and sent once, so every byte counts.
+ */
+
+import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";
+import { BLOCK_SIZE } from "../../../../node/core/units.ts";
+import type { Series } from "../../../../reports/limits/load.ts";
+import { meanRateOf } from "../load/series.ts";
+
+const BUFFER_BYTES = BUFFER_BLOCKS * BLOCK_SIZE;
+
+interface Backlog {
+  /** The longest wait for the link, and when it ends. That may be in the series' second round. */
+  readonly worstMs: number;
+  readonly worstAtMs: number;
+  readonly mostBytes: number;
+}
+
+/**
+ * @param capacity payload bytes a second
+ * @param waitsMs receives the longest wait within each sample. For a load that the link carries, a
+ * backlog at the end goes on into a second round.
+ */
+export function backlogOf(series: Series, capacity: number, waitsMs?: Float32Array): Backlog {
+  const { bytesPerSecond, lengthsMs } = series;
+  const count = lengthsMs.length;
+  const last = meanRateOf(series) < capacity ? 2 * count : count;
+  const found = { worstMs: 0, worstAtMs: 0, mostBytes: 0 };
+  // A write waits for the batches before it, and then for the rest of its own.
+  const inOrderMs = (bytes: number): number => (2_000 * bytes) / capacity;
+  let bytes = 0;
+  let nowMs = 0;
+  let busyFromMs = 0;
+  let frozenAtMs = Infinity;
+  for (let step = 0; step < count || (step < last && bytes > 0); step += 1) {
+    const at = step % count;
+    const lengthMs = lengthsMs[at] ?? 0;
+    const growth = ((bytesPerSecond[at] ?? 0) - capacity) / 1_000;
+    const after = Math.max(0, bytes + growth * lengthMs);
+    if (bytes === 0) busyFromMs = nowMs;
+    if (after > BUFFER_BYTES && frozenAtMs === Infinity)
+      frozenAtMs = nowMs + (BUFFER_BYTES - bytes) / growth - inOrderMs(BUFFER_BYTES);
+    const busyToMs = nowMs + (after > 0 ? lengthMs : bytes / -growth || 0);
+    const waitMs = Math.min(
+      busyToMs - busyFromMs,
+      frozenAtMs < Infinity ? busyToMs - frozenAtMs : inOrderMs(Math.max(bytes, after)),
+    );
+    if (waitMs > found.worstMs) {
+      found.worstMs = waitMs;
+      found.worstAtMs = busyToMs;
+    }
+    if (waitsMs !== undefined) waitsMs[at] = waitMs;
+    if (after === 0) frozenAtMs = Infinity;
+    found.mostBytes = Math.max(found.mostBytes, after);
+    bytes = after;
+    nowMs += lengthMs;
+  }
+  return found;
+}

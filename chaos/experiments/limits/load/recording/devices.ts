@@ -1,0 +1,92 @@
+/**
+ * Chooses the devices whose writes are the load. A monitor lists a write once for each layer that it
+ * passes: the logical volume, the partition and the disk. A sum of layers would count it again.
+ */
+import { describeBytes } from "../../../../../reports/limits/units.ts";
+import type { Table } from "./table.ts";
+
+type Layer = "disk" | "volume" | "total" | "unknown";
+
+/** The group is the whole disk. `sar` without `-p` names a SCSI device by its numbers. */
+const DISKS = [
+  /^((?:[shv]d|xvd|dasd)[a-z]+)\d*$/,
+  /^(nvme\d+n\d+|mmcblk\d+|cciss[/!]c\d+d\d+)(?:p\d+)?$/,
+  /^(\d+)(?: [a-z]:)*$/i,
+];
+const SCSI_NUMBERS = /^dev(8|6[5-9]|7[01]|202)-(\d+)$/;
+const VOLUME =
+  /^(?:dm-\d+|[a-z]:|HarddiskVolume\d+|(?!dev\d|ata-|wwn-|scsi-|nvme-|virtio-)\w+(?:--\w+)*-\w+(?:--\w+)*)$/i;
+const LISTED_MAX = 12;
+
+/** The name of the whole disk. Undefined for anything but a disk or its partition. */
+function diskOf(device: string): string | undefined {
+  const [, major, minor] = SCSI_NUMBERS.exec(device) ?? [];
+  if (major !== undefined) return `dev${major}-${Number(minor) - (Number(minor) % 16)}`;
+  return DISKS.map((form) => form.exec(device)?.[1]).find(Boolean);
+}
+
+function layerOf(device: string): Layer {
+  if (diskOf(device) !== undefined) return "disk";
+  if (/^_total$/i.test(device)) return "total";
+  return VOLUME.test(device) ? "volume" : "unknown";
+}
+
+function isPartitionOf(device: string, others: readonly string[]): boolean {
+  return others.some((other) => other !== device && other === diskOf(device));
+}
+
+/** @param wanted the value of `--load-device` */
+export function chooseDevices(table: Table, wanted: string | undefined): readonly string[] {
+  if (wanted !== undefined) return namedDevices(table, wanted);
+  const written = table.devices.filter((device) => table.totalOf(device) > 0);
+  if (written.length === 0) table.refuse("shows no writes");
+  if (written.length === 1) return written;
+  const [disk, second] = written.filter(
+    (device) => layerOf(device) === "disk" && !isPartitionOf(device, written),
+  );
+  // A volume that wrote more than the disk must lie on one that was not recorded. Figures are rounded.
+  const isOnDisk = (device: string): boolean =>
+    layerOf(device) !== "unknown" && table.totalOf(device) <= 1.01 * table.totalOf(disk ?? "");
+  if (disk !== undefined && second === undefined && written.every(isOnDisk)) return [disk];
+  return table.refuse(`has writes on several devices. ${choicesOf(table)}`);
+}
+
+function namedDevices(table: Table, wanted: string): readonly string[] {
+  const found = wanted.split(",").map((typed) => {
+    const name = typed
+      .trim()
+      .replace(/^\/dev\/(?:mapper\/)?/, "")
+      .toLowerCase();
+    return (
+      table.devices.find((device) => device.toLowerCase() === name) ??
+      table.refuse(`has no device ${JSON.stringify(typed)}. ${choicesOf(table)}`)
+    );
+  });
+  const devices = [...new Set(found)];
+  if (devices.length === 1) return devices;
+  const [layer, other] = new Set(devices.map(layerOf));
+  if (
+    other !== undefined ||
+    layer === "unknown" ||
+    devices.some((device) => isPartitionOf(device, devices))
+  )
+    table.refuse(
+      `may list one write under each of ${devices.join(" and ")}, so they cannot be added. Name separate disks, or separate volumes`,
+    );
+  table.cautions.add(
+    `does not show whether ${devices.join(" and ")} mirror or contain each other. Their sum would then be too high.`,
+  );
+  return devices;
+}
+
+function choicesOf(table: Table): string {
+  const reports = table.count - table.unmeasured.size;
+  const choices = table.devices
+    .map((device) => ({ device, bytes: table.totalOf(device) / reports }))
+    .filter(({ bytes }) => bytes > 0)
+    .sort((left, right) => right.bytes - left.bytes)
+    .map(({ device, bytes }) => `${device} (${describeBytes(bytes)}/s)`);
+  const more =
+    choices.length > LISTED_MAX ? `, or one of ${choices.length - LISTED_MAX} quieter ones` : "";
+  return `Choose with --load-device: ${choices.slice(0, LISTED_MAX).join(", ")}${more}`;
+}

@@ -1,0 +1,100 @@
+/** Reads the file of `--load`: the bytes that a disk took over time, from iostat, sar or perfmon. */
+
+import { resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import { escapeControls } from "../../../../../harness/support/input/escape.ts";
+import { MIB, streamText } from "../../../../../harness/support/input/text-file.ts";
+import { UsageError } from "../../../../../harness/support/usage-error.ts";
+import type { Recording } from "../../../../../reports/limits/load.ts";
+import { chooseDevices } from "./devices.ts";
+import { IostatJsonReader } from "./iostat-json.ts";
+import { PERFMON_HEAD, PerfmonReader } from "./perfmon.ts";
+import { SysstatReader } from "./sysstat.ts";
+import { type Reader, type Refuse, Table } from "./table.ts";
+import { seriesOf } from "./timeline.ts";
+
+export interface RecordingFile {
+  readonly file: string;
+  readonly device?: string | undefined;
+  readonly intervalMs?: number | undefined;
+}
+
+export interface Reading {
+  readonly recording: Recording;
+  /** Whole sentences. */
+  readonly cautions: readonly string[];
+}
+
+const HINT = "Example: iostat -dxt 1 > load.txt; faultline limits --rtt 30ms --load load.txt";
+/** The format shows within this many characters. */
+const OPENING = 16_384;
+/** A head of perfmon can have tens of thousands of counters. */
+const LINE_MAX = 8 * MIB;
+
+/** @throws UsageError */
+export async function readRecording(
+  { file, device, intervalMs }: RecordingFile,
+  cwd: string,
+  signal?: AbortSignal,
+): Promise<Reading> {
+  const refuse: Refuse = (why) => {
+    throw new UsageError(escapeControls(`--load ${file} ${why}`), HINT);
+  };
+  const table = new Table(refuse);
+  const tool = await fill(table, streamText(resolve(cwd, file), signal));
+  if (table.devices.length === 0)
+    refuse(
+      "has no bytes written to a device, as in Linux's iostat -x (without -s), sar -d or perfmon's CSV",
+    );
+  if (table.count === table.unmeasured.size)
+    refuse(
+      tool === "iostat"
+        ? "has only iostat's first report, which is the mean since boot. Give iostat an interval"
+        : "has no whole report",
+    );
+  const devices = chooseDevices(table, device);
+  const series = seriesOf(table, devices, intervalMs);
+  if (!series.bytesPerSecond.some((rate) => rate > 0))
+    refuse(`shows no writes on ${devices.join(" and ")}`);
+  if (!series.bytesPerSecond.every(Number.isSafeInteger))
+    refuse("has a rate that no disk reaches, as after a counter's overflow: remove that report");
+  return {
+    recording: { ...series, source: escapeControls(`${devices.join(" + ")} in ${file} (${tool})`) },
+    cautions: [...table.cautions].map((caution) => escapeControls(`${file} ${caution}`)),
+  };
+}
+
+/** Returns the name of the tool that wrote the text. */
+async function fill(table: Table, chunks: AsyncIterable<string>): Promise<string> {
+  let reader: Reader | undefined;
+  let rest = "";
+  let line = 0;
+  const take = (isLast: boolean): Reader => {
+    reader ??= readerOf(rest, table);
+    const pieces = reader instanceof IostatJsonReader ? rest.split("}") : linesOf(rest);
+    rest = isLast ? "" : (pieces.pop() ?? "");
+    if (rest.length > LINE_MAX) table.refuse(`has a line of over ${LINE_MAX / MIB} MiB`);
+    for (const piece of pieces) {
+      line += 1;
+      reader.read(piece.includes("\u001b") ? stripVTControlCharacters(piece) : piece, line);
+    }
+    return reader;
+  };
+  for await (const chunk of chunks) {
+    rest += chunk;
+    if (rest.length >= OPENING) take(false);
+  }
+  return take(true).tool;
+}
+
+/** A carriage return at the end waits for the line feed that may follow it. */
+function linesOf(text: string): string[] {
+  return text.split(text.includes("\r") ? /\r*\n|\r(?!$)/ : "\n");
+}
+
+function readerOf(opening: string, table: Table): Reader {
+  if (opening.includes("\0"))
+    table.refuse("is not text. Convert it with sar -d -p -f <file>, or relog <file> -f csv");
+  if (/"(?:sysstat|disk_device)"/.test(opening)) return new IostatJsonReader(table);
+  return PERFMON_HEAD.test(opening) ? new PerfmonReader(table) : new SysstatReader(table);
+}

@@ -1,0 +1,58 @@
+/** The stored description of the load that a sweep was asked about, and its wording. */
+import * as v from "valibot";
+
+export const DAY_MS = 86_400_000;
+
+const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
+
+/** Successive samples of the bytes that a load writes. */
+const seriesSchema = v.object({
+  bytesPerSecond: v.pipe(v.array(amount), v.minLength(1)),
+  lengthsMs: v.array(v.pipe(amount, v.gtValue(0))),
+  /** From `atMs` after the start, the file's clock ran on from this date and time of day. */
+  anchors: v.array(v.object({ atMs: amount, date: v.string(), clockMs: amount })),
+});
+
+export const recordingSchema = v.pipe(
+  v.object({
+    ...seriesSchema.entries,
+    /** The device and the file. Absent for a `--rate` in bytes, which is one steady sample. */
+    source: v.optional(v.string()),
+  }),
+  v.check(({ bytesPerSecond, lengthsMs }) => bytesPerSecond.length === lengthsMs.length),
+);
+
+export const loadSchema = v.object({
+  /** Requests a second. Without a rate, `clients` send them without pauses. */
+  rate: v.optional(amount),
+  clients: amount,
+  /** The commits of one request, and the writes that they make durable. */
+  commits: amount,
+  rows: amount,
+  valueBytes: amount,
+  isSizeAssumed: v.boolean(),
+  /** Only bytes were given, so nothing is known of commits. */
+  isBytesOnly: v.boolean(),
+  /** The bytes a second of a recording. `inResync` is over its busiest stretch of a resync's length. */
+  bytes: v.optional(
+    v.object({ mean: amount, peak: amount, peakAt: v.string(), inHour: amount, inResync: amount }),
+  ),
+});
+
+export type Series = v.InferOutput<typeof seriesSchema>;
+export type Recording = v.InferOutput<typeof recordingSchema>;
+export type LoadSummary = v.InferOutput<typeof loadSchema>;
+
+export function spanOf({ lengthsMs }: Series): number {
+  return lengthsMs.reduce((sum, ms) => sum + ms, 0);
+}
+
+/** A time after the start, by the file's own clock if it has one. */
+export function describeMoment(atMs: number, { anchors }: Series): string {
+  const anchor = anchors.findLast((candidate) => candidate.atMs <= atMs) ?? anchors[0];
+  const clockMs = Math.max(0, atMs + (anchor === undefined ? 0 : anchor.clockMs - anchor.atMs));
+  const days = Math.floor(clockMs / DAY_MS);
+  const time =
+    new Date(clockMs % DAY_MS).toISOString().slice(11, 19) + (days > 0 ? ` +${days}d` : "");
+  return anchor === undefined ? `${time} from the start` : `${anchor.date} ${time}`.trim();
+}

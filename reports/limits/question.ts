@@ -1,0 +1,79 @@
+/** Puts into words the load that a sweep was asked about, and what a yes needs of the application. */
+
+import type { Findings } from "./curves.ts";
+import { type LoadSummary, spanOf } from "./load.ts";
+import { isProbeLoad, type Sweep } from "./sweep.ts";
+import { describeBytes, describeTime } from "./units.ts";
+
+const short = (value: number): number => Number(value.toFixed(value < 99.95 ? 1 : 0));
+
+/** A load in bytes can be asked about without an objective. */
+export function describeGoals(objectives: readonly string[]): string {
+  return objectives.join(" and ") || "enough bandwidth";
+}
+
+/** Whole sentences. Empty for the default load, which the assumptions name. */
+export function describeLoad(sweep: Sweep): string {
+  const load = sweep.basis?.load;
+  if (load === undefined || isProbeLoad(sweep)) return "";
+  const parts = [
+    describeRecording(sweep, load),
+    load.isBytesOnly ? "" : describeRequests(sweep, load),
+  ];
+  const limit = load.isBytesOnly
+    ? " Bytes are not commits, so latency, throughput and hot rows stay unknown."
+    : "";
+  return `Load: ${parts.filter(Boolean).join("; ")}.${limit}`;
+}
+
+function describeRecording({ recording }: Sweep, { bytes }: LoadSummary): string {
+  if (recording === undefined || bytes === undefined) return "";
+  if (recording.source === undefined) return `a steady ${describeBytes(bytes.mean)}/s`;
+  const spanMs = spanOf(recording);
+  const samples = `${describeTime(spanMs)} in samples of ${describeTime(spanMs / recording.lengthsMs.length)}`;
+  return `${recording.source}, ${samples}: ${describeBytes(bytes.mean)}/s on average, and ${describeBytes(bytes.peak)}/s at ${bytes.peakAt}`;
+}
+
+function describeRequests(
+  { request, assumptions }: Sweep,
+  { rate, clients, valueBytes, bytes }: LoadSummary,
+): string {
+  const unit = request === undefined ? "writes" : "requests";
+  const pace =
+    rate === undefined
+      ? `${unit} of ${clients === 1 ? "one client" : `${clients} clients`} without pauses`
+      : `${short(rate)} ${unit} a second`;
+  const isSized =
+    bytes !== undefined ||
+    assumptions?.some(({ flag, isDefault }) => flag === "--value-bytes" && !isDefault) === true;
+  return (
+    pace +
+    (request === undefined ? "" : ` (${request})`) +
+    (isSized ? `, ${describeBytes(valueBytes)} a write` : "")
+  );
+}
+
+/** Empty unless there is a yes for latency or throughput that rests on the test's own writes. */
+export function describeNeeds({
+  sweep: { isDatabase, request, basis },
+  curves,
+  objectives,
+}: Findings): string {
+  const isTimed = objectives.some(({ metric }) =>
+    ["write", "request", "throughput"].includes(metric.kind),
+  );
+  const passed = curves.filter(({ decision, points }) =>
+    decision === null ? points.some(({ answer }) => answer === "yes") : decision.answer === "yes",
+  );
+  const isWorkload = request !== undefined && (basis?.operations ?? basis?.batch) === undefined;
+  if (!isTimed || passed.length === 0 || isWorkload || basis?.load?.commits === 0) return "";
+  const [spread] = passed
+    .flatMap(({ concurrency }) => concurrency?.spread ?? [])
+    .sort((left, right) => right.rows - left.rows);
+  const rows =
+    spread === undefined || spread.rows < 2
+      ? []
+      : [`${short(spread.commitsPerSecond)} commits/s spread over ${spread.rows}+ rows`];
+  if (isDatabase !== true) return rows.length === 0 ? "" : `A yes needs ${rows.join("")}.`;
+  return `A yes needs ${[...rows, "one flush a commit"].join(", and ")}. MariaDB with a synced binary log takes three: measure with limits --guest FILE.`;
+}

@@ -1,0 +1,106 @@
+/** Asks `faultline limits` about a load in bytes, and about a recovery site's lag. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { iostatReport } from "../../support/iostat.ts";
+import { commandHere } from "../cli/here.ts";
+import { ask } from "./support.ts";
+
+/** The KiB of payload that 10 Mbit/s carry in a second. */
+const LINK_KIB = (1.25e6 * 1_448) / 1_514 / 1_024;
+const FLAGS = "--rtt 30ms --load load --bandwidth";
+
+/** An hour in samples of a minute, each a multiple of the link. */
+const hourOf = (shareAt: (minute: number) => number) => ({
+  load: Array.from({ length: 61 }, (_, at) => iostatReport(60 * at, LINK_KIB * shareAt(at))).join(
+    "",
+  ),
+});
+const BURST = hourOf((minute) => (minute > 10 && minute <= 15 ? 3 : 0.5));
+
+await t.test("the copy is behind until a burst has drained, so order counts", async (t) => {
+  const dir = t.testdir(BURST);
+  const { answer, recovery } = await ask(dir, `${FLAGS} 10Mbit --objective rpo<15m`);
+  t.equal(answer, "30 ms round trip: no");
+  // Five minutes leave ten minutes of the link, which drain at half of it.
+  t.equal(Math.round((recovery?.lag?.worstMs ?? 0) / 1_000), 25 * 60);
+  t.match(recovery?.lag, { behindSince: "03/02/2026 00:10:00", worstAt: /00:3(4:59|5:00)/ });
+  t.equal(recovery?.leastBandwidth, 13.4e6 / 8, "20 minutes of the link within 15");
+  t.match(
+    readFileSync(join(dir, ".faultline/limits/latest/report.html"), "utf8"),
+    /Load over time.*Lag over time/s,
+  );
+  const again = await commandHere(
+    dir,
+    ..."limits --from .faultline/limits/latest --objective rpo<26m".split(" "),
+  );
+  t.match(again.out, /^30 ms round trip: yes\nLoad: sda in load/);
+  const spread = t.testdir(hourOf((minute) => (minute % 12 === 0 ? 3 : 0.5)));
+  t.match((await ask(spread, `${FLAGS} 10Mbit --objective rpo<15m`)).answer, /yes/);
+});
+
+await t.test(
+  "a load above the link has no lag, and the least bandwidth is the least",
+  async (t) => {
+    const random = forkRandom(99, "loads");
+    const seen = new Set<boolean>();
+    for (let round = 0; round < 4; round += 1) {
+      const shares = Array.from({ length: 61 }, () => (random.below(100) * (1 + round)) / 120);
+      const dir = t.testdir(hourOf((minute) => shares[minute] ?? 0));
+      const objective = `--objective rpo<${2 + random.below(20)}m`;
+      const at = async (bytes: number) =>
+        (await ask(dir, `${FLAGS} ${bytes}B/s ${objective}`)).recovery;
+      const { lag, leastBandwidth } = (await at(1.25e6)) ?? {};
+      const isAbove = shares.slice(1).reduce((sum, share) => sum + share) > 60;
+      seen.add(isAbove);
+      t.equal(lag?.worstMs === null, isAbove);
+      t.equal((await at(leastBandwidth ?? 0))?.decision?.answer, "yes");
+      t.equal((await at(Math.round(0.98 * (leastBandwidth ?? 0))))?.decision?.answer, "no");
+    }
+    t.equal(seen.size, 2);
+  },
+);
+
+await t.test("coarse samples and an assumed size give no yes", async (t) => {
+  const dir = t.testdir(hourOf(() => 0.5));
+  t.has(await ask(dir, `${FLAGS} 10Mbit --objective rpo<5s`), {
+    status: 2,
+    recovery: { decision: { doubt: "burst" } },
+  });
+  const rate = "--rtt 30ms --rate 100 --bandwidth 10Mbit --objective rpo<5s";
+  t.has(await ask(dir, rate), { status: 2, recovery: { decision: { doubt: "size" } } });
+  t.has(await ask(dir, `${rate} --value-bytes 8KiB`), {
+    status: 0,
+    answer: "30 ms round trip: yes",
+  });
+});
+
+await t.test("a mirror must carry the busiest sample, and a resync gets the rest", async (t) => {
+  const dir = t.testdir(BURST);
+  t.equal((await ask(dir, `${FLAGS} 29Mbit`)).answer, "30 ms round trip: no");
+  const { answer, curve, point } = await ask(dir, `${FLAGS} 40Mbit --data-size 1TB`);
+  t.equal(answer, "30 ms round trip: yes for bandwidth");
+  t.same([curve?.cost, point?.writeMs.p50], [undefined, null], "bytes give no latency");
+  t.equal(
+    ((curve?.resync?.bytesPerSecond ?? 0) / 1_024 / LINK_KIB).toFixed(1),
+    (4 - 42.5 / 60).toFixed(1),
+  );
+});
+
+await t.test("a question that the load cannot answer is refused", async (t) => {
+  const dir = t.testdir(BURST);
+  for (const [flags, err] of [
+    ["--load=load --objective=writep99<9ms", /bytes, not commits/],
+    ["--load=load --value-bytes=8KiB", /leave out --value-bytes/],
+    ["--load=load --level=3", /use --level 2/],
+    ["--objective=rpo<1m", /needs a load/],
+    ["--request=5commits --objective=throughput>500IOPS", /ambiguous.*100\/s.*500\/s/s],
+  ] as const)
+    t.match(
+      await commandHere(dir, "limits", "--rtt=5ms", ...flags.split(" ")),
+      { status: 4, err },
+      flags,
+    );
+});
