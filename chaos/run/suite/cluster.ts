@@ -4,6 +4,7 @@
  * delegates to a `ScriptedSession` and its rig, the harness's handle on the cluster.
  */
 
+import { patienceUs } from "../timeline/spans.ts";
 import { resolve } from "node:path";
 import * as v from "valibot";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
@@ -102,6 +103,9 @@ function clusterOf(
       const sent = await injections.inject({ ...fields, atMs: session.elapsedMs(), when: null });
       const deadline = rig.now() + ANSWER_WITHIN_US + 1_000 * session.plan.topology.bootDelayMs;
       await injections.waitFor(() => sent.active.isSettled?.() ?? true, deadline);
+      // A move between the sites first ships its backlog.
+      const isOver = (): boolean => sent.active.proof().isInProgress !== true;
+      if (!isOver()) await injections.waitFor(isOver, rig.now() + patienceUs(session.plan));
       await injections.heal(sent);
       return sent.active.proof();
     },

@@ -113,11 +113,18 @@ class Timeline {
     await this.#wait(this.#plan.waitAfterMs);
   }
 
-  /** A scenario's promotion waits for a site that is restarting. False if it stays down. */
+  /**
+   * A scenario's promotion waits for a site that is restarting, and a planned one also for the move
+   * before it. False if that takes too long.
+   */
   async #awaitSite(step: PlanStep): Promise<boolean> {
-    const isUp = (): boolean => downSiteOf(nameOfStep(step), this.#rig) === null;
-    if (this.#plan.swarm || isUp()) return true;
-    return this.#injections.waitFor(isUp, this.#rig.now() + this.#patienceUs());
+    if (this.#plan.swarm || isFaultStep(step) || !step.operator.startsWith("dr-")) return true;
+    const isMoving = ({ step, active }: Injection): boolean =>
+      !isFaultStep(step) && active.proof().isInProgress === true;
+    const isReady = (): boolean =>
+      downSiteOf(step.operator, this.#rig) === null &&
+      (step.force === true || !this.#injections.all.some(isMoving));
+    return isReady() || this.#injections.waitFor(isReady, this.#rig.now() + this.#patienceUs());
   }
 
   async #wait(ms = 0): Promise<void> {

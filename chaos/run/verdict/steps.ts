@@ -135,7 +135,7 @@ function describeMissed({ number, step }: MissedStep): string {
   const name = nameOfStep(step);
   const awaited = [
     ...(when === null ? [] : [`"${when.after}"`]),
-    ...(name === "dr-failover" || name === "dr-failback" ? ["its site to be up"] : []),
+    ...(name === "dr-failover" || name === "dr-failback" ? ["its site to be ready"] : []),
   ];
   return `${number} (${name}) timed out waiting for ${awaited.join(" and ") || '"its start time"'}`;
 }
