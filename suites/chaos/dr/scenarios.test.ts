@@ -125,12 +125,15 @@ await t.test("the highest lag covers the loss of a disaster after a planned move
   t.ok(rpoMs > 3_000 && rpoMs <= Number(dr?.lagMs.max), `${rpoMs} and ${dr?.lagMs.max} ms`);
 });
 
-await t.test("a scenario's move waits for a site that restarts, and for another move", async (t) => {
-  const restart = { atMs: 0, fault: "restart-host", on: "dr", forMs: 500 };
-  const back = { atMs: 400, operator: "dr-failback", on: "active" };
-  const { verdict, dr } = await run(custom([restart, { atMs: 400, ...MOVE }, back]));
-  t.same([verdict, dr?.promotions.length], ["pass", 2]);
-});
+await t.test(
+  "a scenario's move waits for a site that restarts, and for another move",
+  async (t) => {
+    const restart = { atMs: 0, fault: "restart-host", on: "dr", forMs: 500 };
+    const back = { atMs: 400, operator: "dr-failback", on: "active" };
+    const { verdict, dr } = await run(custom([restart, { atMs: 400, ...MOVE }, back]));
+    t.same([verdict, dr?.promotions.length], ["pass", 2]);
+  },
+);
 
 await t.test("what DR cannot do is refused before anything starts", async (t) => {
   const spec = (options: object) => () =>

@@ -28,6 +28,7 @@ import { limits } from "./limits.ts";
 import { live } from "./live.ts";
 import { migrations } from "./lockstep.ts";
 import { finalAudit } from "./mirror/audit.ts";
+import { catchUp, plannedMove } from "./mirror/backlog.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
 import { recoverySite } from "./mirror/recovery-site.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
@@ -75,6 +76,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   },
   "final-audit": { title: "The final audit of PostgreSQL's disks, `local`", measure: finalAudit },
   "recovery-site": { title: "PostgreSQL with a recovery site, `local`", measure: recoverySite },
+  "catch-up": { title: "Catch-up of a recovery site, `local`", measure: catchUp },
+  "planned-move": { title: "A planned move between the sites, `local`", measure: plannedMove },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },

@@ -101,6 +101,21 @@ await t.test("a catch-up fills the window with several batches", async (t) => {
   t.ok(bookkeeping < 60, `the index and the header took ${bookkeeping} writes`);
 });
 
+await t.test("a journal with an unreadable block changes nothing in the copy", async (t) => {
+  const sites = synced();
+  const { device } = sites.recovery;
+  const before = device.fingerprint();
+  const peek = device.peek.bind(device);
+  // A host stops the machine when a block that it reads fails its checksum.
+  device.peek = (volume, lba) => {
+    if (volume === DR_VOLUME && lba === 900) throw new Error("corrupt slot");
+    return peek(volume, lba);
+  };
+  sites.primary.write(0, 1_000);
+  t.throws(() => sites.run(1_000), /corrupt slot/);
+  t.equal(device.fingerprint(), before);
+});
+
 await t.test("a block that is staged again keeps its slot", async (t) => {
   const journal = new JournalSlots();
   const slots = [1_024, 0, 4_000_000, 1_024, 1_023, 0].map((lba) => journal.slotFor(lba));
