@@ -1,14 +1,22 @@
-/** Finds, in the hosts' events, the times in which a native guest waited for its disk. */
+/** Finds, in a cluster's events, the times in which a native guest waited for its disk. */
 
 import { concerns } from "../../../harness/record/by-vm.ts";
 import { eventsAfter } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import { LAN_SILENCE_US } from "../../../node/core/switch/contract.ts";
 import type { VmStatus } from "../control/control.ts";
 import type { Stall } from "./gaps.ts";
 
+/** A reply that has just left the switch reaches the probe within this time. */
+const IN_TRANSIT_US = 50_000;
+
+/** With `switchName`, only that switch has seen it. */
+type SeenStall = Stall & { readonly switchName?: string };
+
 export class DiskStalls {
   #last: RunEvent | undefined;
+  #bootedAt: Micros = -Infinity;
   /** By host, the start of a wait that has not ended. */
   readonly #waits = new Map<string, Micros>();
 
@@ -17,22 +25,29 @@ export class DiskStalls {
     events: readonly RunEvent[],
     { vm, active }: Pick<VmStatus, "vm" | "active">,
     now: Micros,
-  ): readonly Stall[] {
+  ): readonly SeenStall[] {
     // A host that wakes after a failover reports a wait that no client shared.
     const isReplaced = (host: string): boolean => active !== null && host !== active;
-    const stalls: Stall[] = [];
+    const stalls: SeenStall[] = [];
     for (const event of eventsAfter(events, this.#last)) {
       if (!concerns(event, vm)) continue;
       if (event.what === "guest-mounted" || event.what === "guest-booted") {
         stalls.push(...this.#unfinished(event.at));
         this.#waits.clear();
+        this.#bootedAt = event.at;
       }
-      const [, host = ""] = event.source.split(" ");
-      if (!isEvent(event, "guest-disk-wait") || isReplaced(host)) continue;
+      const [, name = ""] = event.source.split(" ");
+      // A frozen host serves no disk and reports nothing, but its guest answers until this event.
+      if (isEvent(event, "unfollowed") && event.why === "silent") {
+        const from = event.at - LAN_SILENCE_US;
+        stalls.push({ from, to: event.at + IN_TRANSIT_US, isCompleted: false, switchName: name });
+      }
+      if (!isEvent(event, "guest-disk-wait") || isReplaced(name)) continue;
       const from = event.at - event.waitedUs;
-      this.#waits.delete(host);
+      if (from < this.#bootedAt) continue;
+      this.#waits.delete(name);
       if (event.isOver) stalls.push({ from, to: event.at, isCompleted: true });
-      else this.#waits.set(host, from);
+      else this.#waits.set(name, from);
     }
     this.#last = events.at(-1);
     for (const host of this.#waits.keys()) if (isReplaced(host)) this.#waits.delete(host);

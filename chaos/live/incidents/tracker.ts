@@ -107,9 +107,10 @@ export class IncidentTracker {
   }
 
   /** A reply during the stall does not count. Call it before each `observe` while the stall lasts. */
-  stalled(stall: Stall): void {
+  stalled(stall: Stall, sites: readonly string[] = this.#options.sites): void {
     const from = Math.max(stall.from, this.#excusedUntil);
-    if (from < stall.to) for (const site of this.#sites.values()) site.stalled({ ...stall, from });
+    if (from < stall.to)
+      for (const site of sites) this.#sites.get(site)?.stalled({ ...stall, from });
   }
 
   isOpen(): boolean {

@@ -164,7 +164,7 @@ export class IncidentWatch {
         },
       });
     });
-    this.#stalls.set(vm, new DiskStalls());
+    if (ping.unseenWaitMs > 0) this.#stalls.set(vm, new DiskStalls());
     this.#probes.set(vm, probes);
     for (const probe of probes) this.#stops.push(() => probe.stop());
   }
@@ -220,8 +220,10 @@ export class IncidentWatch {
       tracker.replied(site, now, OBSERVE_EVERY_MS, OBSERVE_EVERY_MS);
       tracker.doubtLastReply(site);
     }
-    for (const stall of this.#stalls.get(vm.vm)?.take(rig.events(), vm, now) ?? [])
-      tracker.stalled(stall);
+    for (const stall of this.#stalls.get(vm.vm)?.take(rig.events(), vm, now) ?? []) {
+      const index = vm.clients.findIndex(({ site }) => site === stall.switchName);
+      tracker.stalled(stall, index === -1 ? SITES : SITES.slice(index, index + 1));
+    }
   }
 
   #notePlacement({ vm, active, hosts }: VmStatus, cause: Cause | undefined): void {

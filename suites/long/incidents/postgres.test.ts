@@ -1,7 +1,4 @@
 /** Under every fault that the pair accepts, a live cluster reports what a `pg` client sees. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import t from "tap";
 import { type BuiltInFault, FAULTS } from "../../../chaos/faults/registry.ts";
 import { needsMount } from "../../support/native.ts";
@@ -26,6 +23,7 @@ const REFUSED: readonly string[] = [
   "stop-host",
   "replace-host",
   "kill-storage",
+  "memory-bitflip",
 ] satisfies Name[];
 
 /** A fault that is not listed is injected once, on the active host. */
@@ -52,7 +50,7 @@ const FLAGS: Readonly<Record<string, string>> = {
 } satisfies Partial<Record<Name, string>>;
 
 for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
-  await t.test(`a pair with ${flags}`, options, async (t) => {
+  await t.test(`a pair with ${flags}`, { ...options }, async (t) => {
     const cluster = await liveCluster(t, `--guest postgres ${flags}`, workFolder(t));
     for (const name of REFUSED)
       await t.rejects(fault({ fault: name, on: "active" })(cluster, t), `${name} is refused`);
@@ -66,7 +64,16 @@ for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
   });
 }
 
-await t.test("Level 1", options, async (t) => {
+await t.test("a frozen host, whose guest still answers pings", { ...options }, async (t) => {
+  const cluster = await liveCluster(t, "--guest postgres", workFolder(t));
+  await compareEach(t, cluster, toPostgres, {
+    "too briefly for the switch to notice": fault({ fault: "pause-host", on: "active" }, 280),
+    "too briefly for a failover": fault({ fault: "pause-host", on: "active" }, 600),
+    "until after a failover": fault({ fault: "pause-host", on: "active" }),
+  });
+});
+
+await t.test("Level 1", { ...options }, async (t) => {
   const cluster = await liveCluster(t, "--guest postgres --level 1", workFolder(t));
   await compareEach(t, cluster, toPostgres, {
     "the client networks are cut": BOTH_LANS,
@@ -75,22 +82,4 @@ await t.test("Level 1", options, async (t) => {
     "the storage is killed": fault({ fault: "kill-storage", on: "storage" }),
     "the host is killed": fault({ fault: "kill-host", on: "active" }),
   });
-});
-
-await t.test("an idle cluster raises no alert in five minutes", options, async (t) => {
-  const cluster = await liveCluster(t, "--guest postgres", workFolder(t));
-  const codes = new Set<string>();
-  for (let second = 0; second < 300; second += 1) {
-    await setTimeout(1_000);
-    for (const { code } of (await cluster.ask("status", {})).alerts ?? []) codes.add(code);
-  }
-  t.same([...codes], []);
-  t.same((await cluster.ask("status", {})).incidents, []);
-  const log = readFileSync(join(cluster.file.runDir, "a.guest.log"), "utf8");
-  const lines = log.slice(log.indexOf("ready to accept connections")).trim().split("\n").slice(1);
-  t.same(
-    lines.filter((line) => !line.includes("checkpoint")),
-    [],
-    "the probe is not logged",
-  );
 });

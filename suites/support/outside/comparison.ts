@@ -104,9 +104,12 @@ async function compare(
     const downtimeOf = (incident?: Incident): number => incident?.downtimeBySiteMs[site] ?? NaN;
     const [worst] = incidents.toSorted((left, right) => downtimeOf(right) - downtimeOf(left));
     const rangeMs = (worst?.resolutionMs ?? 0) + ownMs;
-    const stated = `${Math.round(downtimeOf(worst))} ± ${worst?.resolutionMs} ms`;
+    // If the `up` process itself was stalled, it states only a lower bound.
+    const isBound = worst?.isPartial === true;
+    const stated = `${isBound ? "at least " : ""}${Math.round(downtimeOf(worst))} ± ${worst?.resolutionMs} ms`;
     const title = `site ${site}: the client waited ${lengthOf(gap)} ± ${ownMs} ms; reported ${stated}`;
-    t.ok(Math.abs(lengthOf(gap) - downtimeOf(worst)) <= rangeMs, title, { incidents });
+    const excessMs = downtimeOf(worst) - lengthOf(gap);
+    t.ok((isBound ? excessMs : Math.abs(excessMs)) <= rangeMs, title, { incidents });
     return rangeMs;
   });
   if (gaps.some((gap) => lengthOf(gap) < OUTAGE_MIN_MS)) {
