@@ -122,11 +122,14 @@ async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Pr
   while (!shell.signal.aborted) {
     // The hosts may report their new state only after the command's reply.
     await pause(POLL_MS);
-    const status = (await cluster.ask("status", {})).vms?.find((status) => status.vm === vm);
+    const { vms, others } = await cluster.ask("status", {});
+    const status = vms?.find((status) => status.vm === vm);
     if (status === undefined) return EXIT_STATUS.fail;
     if (vmState(status) !== shown) onProgress(`${vm}: ${vmState(status)}`);
     shown = vmState(status);
-    if (status.inSync ?? status.redundant) return STATUS.done;
+    // Without a quorum service (q1, q2), a pair gets no further than being in sync.
+    const hasQuorum = others.some(({ name, alive }) => alive && name.startsWith("q"));
+    if (status.redundant || (status.inSync === true && !hasQuorum)) return STATUS.done;
     if (status.hosts.every(({ derived }) => derived === "unprotected")) return EXIT_STATUS.fail;
   }
   return STATUS.interrupted;
