@@ -43,6 +43,8 @@ export interface RunFigures {
   readonly redundancyMs: number | null;
   /** The longest wait of a suite's own calls for a success; the upper bound if it is a range. */
   readonly ownGapMs: number | null;
+  /** How much longer that wait was than the downtime. The failover's own noise cancels out of it. */
+  readonly ownDelayMs: number | null;
   /** The median latency of those calls. */
   readonly ownP50Ms: number | null;
   /** The most blocks in which the copies differed at one time. */
@@ -65,7 +67,7 @@ export interface RunFigures {
 export function figuresOf(run: VerdictDocument): RunFigures {
   const { recovery, checks, broken } = run;
   const worst = longestOf(recovery);
-  const ownGap = run.ownCalls?.longestGapMs ?? null;
+  const downtimeMs = worst === null ? null : spanOf(worst);
   const isJudged = (name: string): boolean =>
     checks.some((check) => check.name === name && check.verdict !== "unknown");
   const problems = WORST_FIRST.flatMap((verdict) =>
@@ -73,10 +75,9 @@ export function figuresOf(run: VerdictDocument): RunFigures {
   );
   return {
     worst,
-    downtimeMs: worst === null ? null : spanOf(worst),
+    downtimeMs,
     redundancyMs: largest(recovery.map(({ redundantMs }) => redundantMs ?? Infinity)),
-    ownGapMs: ownGap === null ? null : (ownGap.atMost ?? Infinity),
-    ownP50Ms: run.ownCalls?.latencyMs.p50 ?? null,
+    ...ownFiguresOf(run, downtimeMs),
     peakBlocks: run.divergence.peakBlocks ?? null,
     availability: run.availability,
     writeP50Ms: run.calmWriteMs?.p50 ?? null,
@@ -92,6 +93,19 @@ export function figuresOf(run: VerdictDocument): RunFigures {
       ...strictnessOf(run).map((text) => `note: ${text}`),
     ],
     caveats: caveatsOf(run),
+  };
+}
+
+function ownFiguresOf(
+  { ownCalls }: VerdictDocument,
+  downtimeMs: number | null,
+): Pick<RunFigures, "ownGapMs" | "ownDelayMs" | "ownP50Ms"> {
+  const gap = ownCalls?.longestGapMs ?? null;
+  const delayMs = (gap?.atMost ?? Infinity) - (downtimeMs ?? Infinity);
+  return {
+    ownGapMs: gap === null ? null : (gap.atMost ?? Infinity),
+    ownDelayMs: Number.isFinite(delayMs) ? Math.max(0, delayMs) : null,
+    ownP50Ms: ownCalls?.latencyMs.p50 ?? null,
   };
 }
 

@@ -14,6 +14,12 @@ export const METRICS = [
   { name: "write latency", figure: "writeP50Ms", floorMs: 5, share: 1 },
   { name: "write latency during the fault", figure: "faultWriteP99Ms", floorMs: 300, share: 1 },
   { name: "the longest gap of your calls", figure: "ownGapMs", floorMs: 100, share: 0.15 },
+  {
+    name: "the wait of your calls beyond the downtime",
+    figure: "ownDelayMs",
+    floorMs: 100,
+    share: 0.15,
+  },
   { name: "the latency of your calls", figure: "ownP50Ms", floorMs: 5, share: 1 },
 ] as const;
 export type Metric = (typeof METRICS)[number];

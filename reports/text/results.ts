@@ -179,8 +179,10 @@ function tableLines(table: readonly (readonly string[])[], screen: Screen): read
 function failureLines({ group, name, status, why, replay }: TestCase, screen: Screen): string[] {
   const details = why.flatMap((reason) => wrap(plainText(reason), screen.width - 2));
   if (replay !== undefined) details.push(plainText(replay));
+  // tap names a failed assertion by its message, which the details repeat.
+  const title = `${group}, ${name.replace(` > ${why[0]}`, "")}`;
   return [
-    `${paintStatus(status.toUpperCase(), screen)}  ${plainText(`${group}, ${name}`)}`,
+    `${paintStatus(status.toUpperCase(), screen)}  ${plainText(title)}`,
     ...details.map((line) => `  ${line}`),
   ];
 }

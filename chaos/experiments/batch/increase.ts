@@ -30,6 +30,7 @@ const MAD_TO_SIGMA = 1.4826;
 /** A regression is excused exactly where a miss of this gate would be. */
 const GATES: Readonly<Record<Metric["figure"], GateName>> = {
   downtimeMs: "maxDowntimeMs",
+  ownDelayMs: "maxDowntimeMs",
   ownGapMs: "maxDowntimeMs",
   redundancyMs: "maxRedundancyMs",
   writeP50Ms: "maxWriteLatencyMs",
@@ -54,6 +55,7 @@ export function increaseOf(metric: Metric, pairs: readonly Pair[]): Increase | n
   const { name, figure } = metric;
   const values = valuesOf(figure, pairs);
   if (values.length === 0) return null;
+  if (figure === "ownDelayMs" && !hasGapGrown(metric, pairs)) return null;
   const base = median(values.map(({ from }) => from));
   // At a low rate, each end of an outage is only known to within the time between two requests.
   const rates = figure === "downtimeMs" ? pairs.flatMap(({ now }) => now.verdict.rate ?? []) : [];
@@ -72,6 +74,16 @@ export function increaseOf(metric: Metric, pairs: readonly Pair[]): Increase | n
   const limit = `(limit ${formatMs(base + allowedMs)})`;
   const why = `${name} rose ${range(base, base + rise)} ${limit}${whereItGrew(figure, pairs)}`;
   return { metric, allowedMs, why };
+}
+
+/**
+ * A client that retries on a fixed schedule waits longer beyond a shorter downtime, and is no slower
+ * for it. A gap without an end is reported under its own figure.
+ */
+function hasGapGrown({ floorMs }: Metric, pairs: readonly Pair[]): boolean {
+  return valuesOf("ownGapMs", pairs).every(
+    ({ from, to }) => Number.isFinite(to) && to > from + floorMs,
+  );
 }
 
 function range(fromMs: number, toMs: number): string {

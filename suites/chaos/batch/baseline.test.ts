@@ -108,14 +108,20 @@ await t.test("the table shows the repeat that cleared a slow run", async (t) => 
 });
 
 await t.test("a suite's own calls are compared, whatever its seed", async (t) => {
-  const runOf = (seed: number, atMost: number | null): RunEntry => {
+  const runOf = (seed: number, atMost: number | null, downMs = 900): RunEntry => {
     const latencyMs = { n: 9, p50: 2, p95: 2, p99: 2, max: 2 };
     const counts = { ok: 9, failed: 0, unanswered: 0, errors: [], faultP99Ms: 2, availability: 1 };
     const ownCalls = { ...counts, latencyMs, longestGapMs: { atLeast: 0, atMost } };
-    return entry(900, { seed, ownCalls, replay: SUITE_REPLAY });
+    return entry(downMs, { seed, ownCalls, replay: SUITE_REPLAY });
   };
   const after = (gapMs: number | null) =>
     compareWithBaseline([runOf(2, gapMs)], { commit: "old", runs: [runOf(1, 1_000)] });
+  const slowFailover = { commit: "old", runs: [runOf(1, 3_317, 3_442)] };
+  const beside = async (gapMs: number, downMs: number) =>
+    (await compareWithBaseline([runOf(2, gapMs, downMs)], slowFailover)).regressions[0]?.why;
+  t.match(await beside(3_797, 1_891), /your calls beyond the downtime rose .* to 1,906 ms/);
+  t.notOk(await beside(3_330, 1_891), "a client that retries after a fixed time");
+  t.notOk(await beside(3_700, 3_800), "a failover that is slower within its limit");
   t.match(await after(1_100), { compared: ["a/b"], regressions: { length: 0 } });
   t.match((await after(3_000)).regressions, [
     { verdict: "fail", why: "your calls rose from 1,000 ms to 3,000 ms" },

@@ -38,7 +38,7 @@ await t.test("pull requests against the example's baseline", NEEDS, async (t) =>
   t.match(await pullRequest(service), { status: 0, out: "1 compared, 0 slower" });
   t.match(await pullRequest(lateBy(2_000)), {
     status: 1,
-    out: /repeat 2.*gap\s+of\s+your\s+calls\s+rose/s,
+    out: /repeat 2.*regression.*of\s+your\s+calls/s,
   });
   t.match(await pullRequest(lateBy(Infinity)), {
     status: 1,
