@@ -23,6 +23,7 @@ export class ProtectedStack {
   readonly name = `faultline-${randomBytes(5).toString("hex")}`;
   /** Variables for Compose. */
   readonly env: Record<string, string> = {
+    COMPOSE_PROJECT_NAME: this.name,
     COMPOSE_FILE: "compose.yml:faultline.yml",
     FAULTLINE_PORT: "0",
     FAULTLINE_PORT_B: "0",
@@ -50,8 +51,7 @@ export class ProtectedStack {
   async compose(line: string, ...more: readonly string[]): Promise<string> {
     const [file, ...args] = await this.#program;
     const options = { cwd: this.#folder, env: this.env, stdin: "ignore" } as const;
-    return (await execa(file, [...args, "-p", this.name, ...line.split(" "), ...more], options))
-      .stdout;
+    return (await execa(file, [...args, ...line.split(" "), ...more], options)).stdout;
   }
 
   up(): Promise<string> {
