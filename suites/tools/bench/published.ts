@@ -31,7 +31,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
     columns: ["Question", "Rate × round trip", ...PREDICTION_COLUMNS],
   },
   "question-time": { rows: /^`/, columns: QUESTION_TIME_COLUMNS },
-  "load-time": { rows: /^`/ },
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope/ },
