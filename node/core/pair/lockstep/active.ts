@@ -33,6 +33,14 @@ const SLOW_MAX = 500;
 const FRAME_ENTRIES = 256;
 const FRAME_BYTES = 64 * 1024;
 
+/**
+ * How long the standby's machine may lag. A replica of checkpoints has no thread of its own, so it
+ * stalls with its host and its link, for which the failure timeout allows.
+ */
+export function standbyLimit({ traits, config }: HostState, least: number): number {
+  return traits.readsDisk ? Math.max(least, 2 * config.timing.silence) : least;
+}
+
 /** Whether input must wait for the standby. */
 export function mustWaitForStandby(host: HostState, vm: RunningVm): boolean {
   const { lockstep } = vm;
@@ -45,7 +53,7 @@ export function mustWaitForStandby(host: HostState, vm: RunningVm): boolean {
   if (lockstep.phase === "following") return false;
   const isBehind = isFarBehind(vm, lockstep);
   if (isBehind) markCoverage(host, "standby-behind");
-  if (lockstep.behindFor(isBehind, host.now) >= SLOW_MAX)
+  if (lockstep.behindFor(isBehind, host.now) >= standbyLimit(host, SLOW_MAX))
     leaveLockstep(host, "the standby's machine cannot keep up");
   return isBehind || lockstep.log.isFull;
 }

@@ -33,7 +33,7 @@ import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { isQuiescent } from "../storage/complete.ts";
-import { sendLog } from "./active.ts";
+import { sendLog, standbyLimit } from "./active.ts";
 import { passRedirected } from "./end-redirect.ts";
 import { isCopyUnverified, markUncompared } from "./mismatch.ts";
 
@@ -103,7 +103,7 @@ function continueJoin(host: HostState, joining: Joining): void {
   const { vm, lockstep } = joining;
   if (lockstep.phase === "leaving") return;
   // Checked after every event, since input and output may be waiting.
-  if (lockstep.stalledFor(vm.exec, host.now) >= STALL_MAX) {
+  if (lockstep.stalledFor(vm.exec, host.now) >= standbyLimit(host, STALL_MAX)) {
     leaveLockstep(host, "the standby's machine hangs");
     return;
   }
@@ -112,7 +112,7 @@ function continueJoin(host: HostState, joining: Joining): void {
     if (!isLockstepWanted(host) && isQuiescent(host, vm)) leaveLockstep(host, "Level 2 is wanted");
     return;
   }
-  if (host.now - lockstep.since > JOIN_MAX) {
+  if (host.now - lockstep.since > standbyLimit(host, JOIN_MAX)) {
     leaveLockstep(host, "the standby did not catch up");
     return;
   }
