@@ -11,6 +11,7 @@ import { REFUSALS } from "../../node/core/pair/contract/refusals.ts";
 import type { FaultView } from "../run/timeline/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus } from "./control/control.ts";
+import { powerOn } from "./guest-power.ts";
 import { defineRequest, STEP_FIELDS } from "./request.ts";
 import { statusOf } from "./status.ts";
 
@@ -23,6 +24,9 @@ export const operator = defineRequest(
     const before = statusOf(context);
     const { operator: name, level, vm: named, force } = fields;
     const vm = typeof named === "string" ? named : vmName(0);
+    const power = before.vms?.find((status) => status.vm === vm)?.power;
+    if (name === "force-boot" && power?.state === "off" && power.host === host)
+      return powerOn(context.rig, power.host);
     if (name === "drain" && named === undefined && host !== null) {
       const refusal = refusalOfDrain(context.rig.resolve(host), before);
       if (refusal !== null) return refusal;

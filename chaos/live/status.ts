@@ -14,6 +14,7 @@ import { alertsOf } from "./alerts/alerts.ts";
 import { redundancyOf, withReplies } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
+import { guestPowerOf } from "./guest-power.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -138,6 +139,7 @@ function vmStatusOf(rig: RealRig, { vm, level, dataDir }: VmContext): VmStatus {
     ...redundancyOf({ active, hosts, health: healthOf(rig, dataDir) }, rig),
     clients: rig.clients(),
     hosts,
+    ...guestPowerOf(rig),
   };
 }
 

@@ -238,6 +238,16 @@ interface HostEvents {
   console: { boot: string; line: string };
   "guest-mounted": None;
   "guest-booted": None;
+  /** Every few seconds of a start. `line` is the guest's last, and `writtenMiB` is of this phase. */
+  "guest-progress": {
+    phase: "copying" | "booting" | "starting";
+    elapsedMs: number;
+    idleMs: number;
+    writtenMiB: number;
+    line: string;
+  };
+  /** A VM has rebooted or powered off by itself. It is `on` once it serves again. */
+  "guest-power": { state: "rebooting" | "off" | "on" };
   /** A native guest ended by itself. The trap that follows has the same `why`. */
   "guest-exited": { why: string };
   "guest-not-started": { cause: "exit" | "timeout" | "port-taken"; why: string };

@@ -32,6 +32,8 @@ export interface System {
   isServed?(): boolean;
   /** The `machines` of one of several VMs. */
   machinesOf?(vm: string): MachineFaults;
+  /** Boots a VM image that has powered itself off on `host`. False if it has not. */
+  powerOnGuest?(host: string): Promise<boolean>;
   /** A host's internal state, which `replay --until` prints. */
   inspect?(host: string): HostDetails;
   /** Present in a system that places VMs on hosts with spare memory. */

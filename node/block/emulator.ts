@@ -1,5 +1,5 @@
 /**
- * Runs a virtual machine under an emulator such as QEMU, on a block device that this process
+ * Runs a virtual machine under QEMU, on a block device that this process
  * serves. `startEmulator` returns the same handle as `startSandbox`, so a caller treats both alike.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -7,10 +7,15 @@ import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 import { stripVTControlCharacters } from "node:util";
 import { serveNbd } from "./nbd-server.ts";
+import { Monitor, monitorFlags, type Shutdown } from "./qemu-monitor.ts";
 import type { Sandbox, SandboxOptions } from "./sandbox.ts";
 
+const FD = { disk: 3, monitor: 4 } as const;
+
 export interface EmulatorOptions
-  extends Pick<SandboxOptions, "device" | "path" | "install" | "command" | "onOutput" | "onExit"> {
+  extends Pick<SandboxOptions, "device" | "path" | "install" | "command" | "onOutput"> {
+  /** Called at most once, after the last output, and never after `cutPower`. */
+  readonly onExit: (how: string, hasExitStatus: boolean, shutdown?: Shutdown) => void;
   /** Called after `install`. It must call `done` once the install is durable. */
   readonly onInstalled: (done: () => void) => void;
   /** `command` has been started. */
@@ -26,10 +31,15 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
   const run = ([file = "", ...args]: readonly string[], onSuccess?: () => void): void => {
     if (isPowerCut) return;
     const env = { PATH: options.path, LC_ALL: "C.UTF-8" };
-    const spawned = spawn(file, args, { cwd: "/", env, stdio: ["pipe", "pipe", "pipe", "pipe"] });
+    const spawned = spawn(file, args, {
+      cwd: "/",
+      env,
+      stdio: ["pipe", "pipe", "pipe", "pipe", "pipe"],
+    });
+    const monitor = new Monitor(spawned.stdio[FD.monitor] as Duplex);
     child = spawned;
     if (isFrozen) spawned.kill("SIGSTOP");
-    serveNbd(spawned.stdio[3] as Duplex, options.device);
+    serveNbd(spawned.stdio[FD.disk] as Duplex, options.device);
     spawned.on("error", (error) => options.onOutput(error.message));
     for (const input of [spawned.stdout, spawned.stderr]) {
       createInterface({ input }).on("line", (line) => {
@@ -39,13 +49,19 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
     ended = new Promise((resolve) => {
       spawned.once("close", (status, signal) => {
         if (status === 0 && onSuccess !== undefined) onSuccess();
-        else if (!isPowerCut) options.onExit(signal ?? `exit status ${status}`, signal === null);
+        else if (!isPowerCut)
+          options.onExit(signal ?? `exit status ${status}`, signal === null, monitor.shutdown);
         resolve();
       });
     });
-    if (onSuccess === undefined) options.onStarted();
+    if (onSuccess !== undefined) return;
+    monitor
+      .call("qmp_capabilities")
+      .then(() => monitor.call("cont"))
+      .catch((error: unknown) => options.onOutput(String(error)));
+    options.onStarted();
   };
-  const boot = (): void => run(options.command);
+  const boot = (): void => run([...options.command, ...monitorFlags(FD.monitor)]);
   if (options.install === undefined) boot();
   else run(options.install, () => isPowerCut || options.onInstalled(boot));
   return {
@@ -58,7 +74,7 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
     },
     cutPower() {
       isPowerCut = true;
-      child?.stdio[3]?.destroy();
+      child?.stdio[FD.disk]?.destroy();
       child?.kill("SIGKILL");
     },
   };

@@ -18,7 +18,7 @@ import type {
   Snapshots,
   Timers,
 } from "../ports/machine-client.ts";
-import { type Emulator, Feeder } from "./feeder.ts";
+import { type Emulator, Feeder, type FeederOptions } from "./feeder.ts";
 import type { Checkpoint } from "./pieces.ts";
 import { Replica } from "./replica.ts";
 
@@ -36,6 +36,7 @@ export interface Emulators {
   readonly pages: number;
   /** Starts an emulator from the replica's present state. */
   start(boot: EmulatorBoot): Emulator;
+  readonly reportPower?: FeederOptions["reportPower"];
   /** A spare is an emulator that waits on the standby. Only one that starts slowly has spares. */
   readonly needsSpare?: boolean;
   keepSpare?(): void;
@@ -116,6 +117,10 @@ export class CheckpointClient implements MachineClient {
     this.#isHeld = isHeld;
   }
 
+  powerOn(): boolean {
+    return this.#running?.feeder.powerOn() ?? false;
+  }
+
   crash(): boolean {
     if (this.#running !== null) this.#fail(this.#running.replica, "injected crash");
     return this.#running !== null;
@@ -159,6 +164,7 @@ export class CheckpointClient implements MachineClient {
     const replica = new Replica({ ...spec, pages: emulators.pages }, parts);
     const feeder = new Feeder(replica, {
       startEmulator: (offer) => this.#startEmulator(vmBoot, replica, offer),
+      reportPower: (state) => emulators.reportPower?.(state),
       inject,
       defer: timers.defer,
     });

@@ -22,13 +22,19 @@ export type Pages = ReadonlyMap<number, Uint8Array>;
 export class Memory {
   readonly pages: number;
   /** The operating system backs only the pages that are written. */
-  readonly #bytes: Buffer;
+  #bytes: Buffer;
   readonly #isWritten: Uint8Array;
 
   constructor(pages: number) {
     this.pages = pages;
     this.#bytes = Buffer.alloc(pages * PAGE_BYTES);
     this.#isWritten = new Uint8Array(pages);
+  }
+
+  /** Makes every page blank, and returns them to the operating system. */
+  clear(): void {
+    this.#bytes = Buffer.alloc(this.pages * PAGE_BYTES);
+    this.#isWritten.fill(0);
   }
 
   /** A view, which the next checkpoint may change. */

@@ -23,7 +23,7 @@ import { createNic, type Nic, type NicCopy, untaken } from "../machine/nic.ts";
 import { createOutbox, type OutputStamp } from "../machine/outbox.ts";
 import { type ClientStream, consume, endOf, openedStream } from "./client-stream.ts";
 import { Memory } from "./memory.ts";
-import { type Piece, parsePiece } from "./pieces.ts";
+import { type GuestPhase, isShutdown, type Piece, parsePiece } from "./pieces.ts";
 
 /** Input beyond this backlog is not acknowledged, so the switch stops reading from the client. */
 const BACKLOG_BYTES = 256 * 1_024;
@@ -45,7 +45,11 @@ class Registers {
   /** How many checkpoints and pieces the log has held. */
   checkpoints = 0;
   pieces = 0;
-  isStarting = true;
+  phase: GuestPhase = "starting";
+  /** From then on the VM keeps its address, also while it reboots or is off. */
+  hasServed = false;
+  /** The shutdowns since it last served. */
+  reboots = 0;
   /** The pieces of a checkpoint that has not ended. */
   partial: Piece[] = [];
   readonly streams = new Map<SessionId, ClientStream>();
@@ -101,6 +105,10 @@ export class Replica {
     return { exec, time, lastWrite, flushes, timerAt: null, outputs, receives };
   }
 
+  get hasFailed(): boolean {
+    return this.#failure !== null;
+  }
+
   /** The next run reports a trap. */
   fail(why: string): void {
     this.#failure ??= why;
@@ -113,7 +121,7 @@ export class Replica {
       const isSummed = this.#spec.isEachSummed === true || entry.i % CHAIN_EVERY === 0;
       if (isSummed || entry === entries.at(-1)) chains.push({ i: entry.i, sum: this.#chain.sum() });
     }
-    const { exec, flushes, isStarting, copyAfter, copiedTo } = this.#registers;
+    const { exec, flushes, hasServed, copyAfter, copiedTo } = this.#registers;
     const { outputs, receives, ended } = this.#outbox.take();
     const isEnded = ({ session }: ReceiveMark): boolean => ended.includes(session);
     return {
@@ -127,7 +135,7 @@ export class Replica {
       trap: this.#failure === null ? null : { at: exec + 1, why: this.#failure },
       chains,
       pages: [],
-      isStarting,
+      isStarting: !hasServed,
       loggedCopy: { after: copyAfter, pagesLeft: this.memory.pages - copiedTo },
     };
   }
@@ -196,10 +204,12 @@ export class Replica {
   }
 
   #takeSessionEntry({ session, what }: Entry & { readonly kind: "session" }): void {
-    const { streams } = this.#registers;
+    const { streams, phase, hasServed } = this.#registers;
     const stream = streams.get(session);
-    if (what === "open" && this.#nic.open(session, this.#stamp))
-      streams.set(session, openedStream());
+    if (what === "open" && this.#nic.open(session, this.#stamp)) {
+      if (hasServed && phase !== "serving") this.#nic.reset(session, this.#stamp);
+      else streams.set(session, openedStream());
+    }
     if (what === "fin" && this.#nic.receiveFin(session) && stream !== undefined)
       stream.isFinished = true;
     if (what === "reset" && this.#nic.receiveReset(session)) streams.delete(session);
@@ -210,37 +220,56 @@ export class Replica {
     const registers = this.#registers;
     registers.pieces += 1;
     if (piece.kind === "copy") {
-      this.memory.apply(piece.body);
+      this.memory.apply(piece.change);
       // A piece that was made for an earlier join may be logged after the snapshot of this one.
-      if (piece.subject === registers.copiedTo) registers.copiedTo = piece.value;
+      if (piece.from === registers.copiedTo) registers.copiedTo = piece.to;
       return;
     }
-    if (piece.kind === "memory") this.memory.reserve(piece.body);
+    if (piece.kind === "memory") this.memory.reserve(piece.change);
     // A former active host may have logged a part of a checkpoint.
     if (piece.kind === "begin") registers.partial = [];
     registers.partial.push(piece);
     if (piece.kind !== "end") return;
     const [first, ...rest] = registers.partial.splice(0);
-    if (first?.kind !== "begin" || first.subject !== registers.checkpoints)
+    if (first?.kind !== "begin" || first.after !== registers.checkpoints)
       throw new RangeError(`it does not follow checkpoint ${registers.checkpoints}`);
     for (const each of rest) this.#apply(each);
     registers.checkpoints += 1;
   }
 
-  #apply({ kind, subject, value, body }: Piece): void {
+  #apply(piece: Piece): void {
+    if (piece.kind === "memory") this.memory.apply(piece.change);
+    else if (piece.kind === "write") this.#write(piece.lba, new Uint8Array(piece.data));
+    else if (piece.kind === "flush") this.#registers.flushes += 1;
+    else if (piece.kind === "data")
+      this.#nic.send(piece.session, new Uint8Array(piece.bytes), this.#stamp);
+    else if (piece.kind === "fin") this.#nic.close(piece.session, this.#stamp);
+    else if (piece.kind === "consumed") this.#consume(piece.session, piece.position);
+    else if (piece.kind === "end") this.#enter(piece.phase);
+    else if (piece.kind === "reset" || piece.kind === "closed")
+      this.#endStream(piece.session, piece.kind);
+  }
+
+  #enter(phase: GuestPhase): void {
     const registers = this.#registers;
-    if (kind === "memory") this.memory.apply(body);
-    else if (kind === "write") this.#write(subject, new Uint8Array(body));
-    else if (kind === "flush") registers.flushes += 1;
-    else if (kind === "data") this.#nic.send(subject, new Uint8Array(body), this.#stamp);
-    else if (kind === "fin") this.#nic.close(subject, this.#stamp);
-    else if (kind === "consumed") this.#consume(subject, value);
-    else if (kind === "end") registers.isStarting = subject === 1;
-    else if (kind === "reset" || kind === "closed") {
-      this.#consume(subject, Number.POSITIVE_INFINITY);
-      registers.streams.delete(subject);
-      if (kind === "reset") this.#nic.reset(subject, this.#stamp);
+    registers.phase = phase;
+    if (phase === "serving") {
+      registers.hasServed = true;
+      registers.reboots = 0;
     }
+    if (!isShutdown(phase)) return;
+    registers.reboots += 1;
+    this.memory.clear();
+    // The next boot must get no request of this one (rule CP9). A reset could cut off a last reply.
+    for (const { id, isSendFinished } of this.#nic.copy().sessions)
+      this.#endStream(id, isSendFinished ? "closed" : "reset");
+    registers.streams.clear();
+  }
+
+  #endStream(session: SessionId, how: "reset" | "closed"): void {
+    this.#consume(session, Number.POSITIVE_INFINITY);
+    this.#registers.streams.delete(session);
+    if (how === "reset") this.#nic.reset(session, this.#stamp);
   }
 
   #write(lba: number, data: Uint8Array): void {

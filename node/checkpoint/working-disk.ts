@@ -3,7 +3,7 @@
  * checkpoint holds yet. `cut` collects those writes, in order with their flushes.
  *
  * A flush returns at once, since an emulator cannot stop for a checkpoint while one is pending. The
- * host holds every later reply until that flush is durable.
+ * host holds every later reply until that flush is durable, and so it holds a reboot or a shutdown.
  */
 import type { VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../core/units.ts";
@@ -46,6 +46,10 @@ export class WorkingDisk {
 
   get isCheckpointDue(): boolean {
     return this.#actions.length >= WRITES_DUE || this.#flushes >= FLUSHES_DUE;
+  }
+
+  get hasChanges(): boolean {
+    return this.#actions.length > 0;
   }
 
   collect(): void {

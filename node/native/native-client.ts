@@ -140,6 +140,10 @@ export class NativeClient implements MachineClient {
     else this.#running.machine.flush(done);
   }
 
+  powerOn(): boolean {
+    return this.#running?.machine.powerOn?.() ?? false;
+  }
+
   crash(): boolean {
     this.#running?.machine.fail("injected crash");
     return this.#running !== null;

@@ -1,5 +1,5 @@
 /**
- * One boot of a native guest: an unmodified program or a VM image, on a replicated volume.
+ * A native guest on a replicated volume: an unmodified program, or a VM image, which may reboot.
  * node/native/native-client.ts starts, freezes and stops it.
  *
  * The program executes by itself, but its block writes reach the host only as the result of `run`,
@@ -15,8 +15,8 @@ import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
 import { NO_TRAFFIC, type Program } from "./program.ts";
-import { ProgramLog } from "./program-log.ts";
-import { claimPort, untilReachable, untilReady, whyImageIsLate } from "./readiness.ts";
+import { type Exit, type Report, Supervisor } from "./supervisor.ts";
+import { claimPort, untilReachable, untilReady } from "./readiness.ts";
 import { type Claim, MirroredVolume, ownerOf, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
@@ -24,25 +24,27 @@ export interface NativeHost {
   readonly wake: () => void;
   /** Cuts the clients off. Called before the program loses its disk, so no client sees that. */
   readonly revokeRoute: () => void;
-  readonly report: (what: string, fields: Readonly<Record<string, unknown>>) => void;
+  readonly report: Report;
 }
 
 /** The shortest period of `guest-io` events. It grows with the uptime, which bounds the log. */
 const IO_PERIOD_MS = 250;
-const MIB = 1_024 * 1_024;
 
 export class NativeMachine implements Program {
   readonly volume: MirroredVolume;
   readonly #file: NativeFile;
   readonly #host: NativeHost;
-  readonly #log: ProgramLog;
   readonly #ending = new AbortController();
+  /** Of the present boot. */
+  #supervisor: Supervisor;
+  /** The shutdowns since it last served. */
+  #reboots = 0;
+  #isOff = false;
   #sandbox: Sandbox | null = null;
   #timer: NodeJS.Timeout | undefined;
   #endIoPeriod: (() => void) | undefined;
-  #isStarting = true;
-  /** An image's operating system answers on the network. */
-  #hasBooted = false;
+  /** From then on a VM keeps its route, so the clients of one that is off are refused at once. */
+  #hasServed = false;
   #hasPortOpened = false;
   /** The ports on which an isolated program listens while its own is closed. */
   #otherPorts: readonly string[] = [];
@@ -54,12 +56,12 @@ export class NativeMachine implements Program {
     this.#file = file;
     this.#host = host;
     this.volume = new MirroredVolume(shape, stored, () => this.wake(), file.imageBytes);
-    this.#log = new ProgramLog(file.logFile);
+    this.#supervisor = this.#supervise();
   }
 
-  /** The program is ready for clients, and has not failed. */
+  /** The program has become ready for clients, and has not failed. */
   get isServing(): boolean {
-    return !this.#isStarting && this.#failure === null;
+    return this.#hasServed && this.#failure === null;
   }
 
   /** Mounts the volume and starts the program, or boots the image. */
@@ -67,8 +69,26 @@ export class NativeMachine implements Program {
     void this.#start();
   }
 
+  powerOn(): boolean {
+    if (!this.#isOff || this.#failure !== null) return false;
+    this.#isOff = false;
+    this.#reboot();
+    return true;
+  }
+
+  #supervise(): Supervisor {
+    return new Supervisor({
+      file: this.#file,
+      volumeBytes: this.volume.size,
+      reboots: this.#reboots,
+      report: this.#host.report,
+      fail: (why) => this.fail(why),
+      whyNotReady: () => this.#whyNotReady(),
+    });
+  }
+
   async #start(): Promise<void> {
-    const { name, listen } = this.#file;
+    const { listen } = this.#file;
     // These never resolve if the VM stops meanwhile, so they precede taking the port.
     const claimed = await new Promise<Claim>((resolve) =>
       this.volume.claim(ownerOf(this.#file), resolve),
@@ -76,8 +96,8 @@ export class NativeMachine implements Program {
     const isBlank = await checkBlank(this.volume);
     const listener = await claimPort(listen);
     if (listener === null) {
-      const why = `${name} cannot start: another program listens on port ${listen.port}`;
-      this.#failToStart("port-taken", why);
+      const what = `cannot start: another program listens on port ${listen.port}`;
+      this.#supervisor.fail(what, "port-taken");
       return;
     }
     if (this.#file.isolation === undefined) listener.close();
@@ -88,6 +108,7 @@ export class NativeMachine implements Program {
 
   #launch(listener: Server, claimed: Claim, isBlank: boolean): void {
     const file = this.#file;
+    const supervisor = this.#supervisor;
     const isImage = file.imageBytes !== undefined;
     if (claimed === "foreign") {
       this.fail(`the volume holds the data of another guest, so ${file.name} was not started`);
@@ -95,81 +116,79 @@ export class NativeMachine implements Program {
     }
     const shared = {
       ...file,
-      device: withDiskWaits(this.volume, (wait) => {
+      device: withDiskWaits(supervisor.watch(this.volume), (wait) => {
         if (this.isServing && !this.#ending.signal.aborted)
           this.#host.report("guest-disk-wait", { ...wait });
       }),
-      onOutput: (line: string) => this.#takeOutput(line),
-      onExit: (how: string, hasExitStatus: boolean) => this.#takeExit(how, hasExitStatus),
+      onOutput: (line: string) => supervisor.takeOutput(line),
+      onExit: (how: string, hasExitStatus: boolean, shutdown?: Exit["shutdown"]) =>
+        this.#takeExit({ how, hasExitStatus, shutdown }),
     };
     const relay = file.isolation && {
       listener,
-      onOpen: () => void this.#awaitReady(),
+      onOpen: () => void this.#awaitReady(supervisor),
       onOtherPorts: (ports: readonly string[]) => {
         this.#otherPorts = ports;
       },
     };
+    if (!isImage) supervisor.enter("booting");
+    else if (claimed !== "installed") supervisor.enter("copying");
     this.#sandbox = isImage
       ? startEmulator({
           ...shared,
           install: claimed === "installed" ? undefined : file.install,
           onInstalled: (done) => this.volume.markInstalled(ownerOf(file), done),
-          onStarted: () => void this.#awaitStart("guest-booted"),
+          onStarted: () => void this.#awaitBoot(supervisor),
         })
       : startSandbox({
           ...shared,
           relay,
           isBlank,
-          onMounted: () => void this.#awaitStart("guest-mounted"),
+          onMounted: () => void this.#awaitStart(supervisor),
         });
-    const giveUp = (): void => this.#failToStart("timeout", this.#explained(this.#late()));
-    this.#timer = setTimeout(giveUp, file.startMs);
     this.#sandbox.setFrozen(this.#isFrozen);
   }
 
-  async #awaitStart(event: "guest-booted" | "guest-mounted"): Promise<void> {
-    const { signal } = this.#ending;
-    if (event === "guest-booted") await untilReachable(this.#file, signal);
-    if (signal.aborted) return;
-    this.#hasBooted = true;
-    this.#host.report(event, {});
-    // A relay's port is always open, so the relay reports when the program's is.
-    if (this.#file.isolation === undefined) await this.#awaitReady();
+  async #awaitBoot(supervisor: Supervisor): Promise<void> {
+    supervisor.enter("booting");
+    await untilReachable(this.#file, supervisor.signal);
+    await this.#awaitStart(supervisor);
   }
 
-  async #awaitReady(): Promise<void> {
-    await untilReady(this.#file, this.#ending.signal, () => {
+  async #awaitStart(supervisor: Supervisor): Promise<void> {
+    supervisor.enter("starting");
+    // A relay's port is always open, so the relay reports when the program's is.
+    if (this.#file.isolation === undefined) await this.#awaitReady(supervisor);
+  }
+
+  async #awaitReady(supervisor: Supervisor): Promise<void> {
+    await untilReady(this.#file, supervisor.signal, () => {
       this.#hasPortOpened = true;
     });
-    if (this.#sandbox?.finishInstall === undefined) this.#serve();
-    else this.#sandbox.finishInstall(() => this.#serve());
+    if (this.#sandbox?.finishInstall === undefined) this.#serve(supervisor);
+    else this.#sandbox.finishInstall(() => this.#serve(supervisor));
   }
 
-  #failToStart(cause: "exit" | "timeout" | "port-taken", why: string): void {
+  #takeExit(exit: Exit): void {
+    if (exit.shutdown === undefined) {
+      this.#supervisor.takeExit(exit);
+      return;
+    }
+    this.volume.flush(() => {
+      if (!this.#supervisor.takeExit(exit)) return;
+      this.#reboots += 1;
+      this.#isOff = exit.shutdown === "off";
+      if (this.#isOff) this.#host.report("guest-power", { state: "off" });
+      // A flush completes within a step of the host, which cannot take a read.
+      else setImmediate(() => this.#reboot());
+    });
+  }
+
+  #reboot(): void {
     if (this.#ending.signal.aborted || this.#failure !== null) return;
-    this.#host.report("guest-not-started", { cause, why });
-    this.fail(why);
-  }
-
-  #takeExit(how: string, hasExitStatus: boolean): void {
-    const why = this.#explained(`${this.#file.name} ${this.#ended()} (${how})`);
-    const hasRun = this.#hasBooted || this.#file.imageBytes === undefined;
-    if (hasExitStatus && hasRun) this.#host.report("guest-exited", { why });
-    if (hasExitStatus && this.#isStarting) this.#failToStart("exit", why);
-    else this.fail(why);
-  }
-
-  #ended(): string {
-    if (!this.#isStarting) return "ended";
-    return this.#hasBooted || this.#file.imageBytes === undefined
-      ? "did not start"
-      : "did not boot";
-  }
-
-  #late(): string {
-    const { name, startMs, imageBytes } = this.#file;
-    if (imageBytes !== undefined) return whyImageIsLate(this.#file, this.#hasBooted);
-    return `${name} was not ready after ${startMs / 1_000} s, ${this.#whyNotReady()}`;
+    this.#host.report("guest-power", { state: "rebooting" });
+    this.#supervisor = this.#supervise();
+    this.start();
   }
 
   #whyNotReady(): string {
@@ -192,8 +211,7 @@ export class NativeMachine implements Program {
       flushes: volume.flushes,
       ...NO_TRAFFIC,
       trap: this.#failure === null ? null : { at: exec, why: this.#failure },
-
-      isStarting: this.#isStarting,
+      isStarting: !this.#hasServed,
     };
   }
 
@@ -230,6 +248,7 @@ export class NativeMachine implements Program {
     // A late failure of a stopped program must not revoke the route of the next boot.
     if (this.#ending.signal.aborted) return;
     this.#failure ??= why;
+    this.#supervisor.stop();
     this.#host.revokeRoute();
     this.#sandbox?.cutPower();
     this.wake();
@@ -238,16 +257,20 @@ export class NativeMachine implements Program {
   /** Calls `done` once the program's processes are gone, and its port is free. */
   stop(done: () => void): void {
     this.#ending.abort();
+    this.#supervisor.stop();
     this.#host.revokeRoute();
     clearTimeout(this.#timer);
     this.#sandbox?.cutPower();
     void Promise.resolve(this.#sandbox?.ended).then(done);
   }
 
-  #serve(): void {
-    if (this.#ending.signal.aborted || this.#failure !== null) return;
-    clearTimeout(this.#timer);
-    this.#isStarting = false;
+  #serve(supervisor: Supervisor): void {
+    if (supervisor.phase === "ended") return;
+    supervisor.enter("serving");
+    if (this.#reboots > 0) this.#host.report("guest-power", { state: "on" });
+    this.#reboots = 0;
+    if (this.#hasServed) return;
+    this.#hasServed = true;
     this.wake();
     this.#reportIo(performance.now());
   }
@@ -267,21 +290,5 @@ export class NativeMachine implements Program {
     };
     this.#endIoPeriod = report;
     this.#timer = setTimeout(report, Math.max(IO_PERIOD_MS, (from - since) / 20));
-  }
-
-  #takeOutput(line: string): void {
-    const wasFull = this.#log.isVolumeFull;
-    this.#log.add(line);
-    if (this.#log.isVolumeFull && !wasFull)
-      this.#host.report("alert", { code: "volume-full", detail: this.#fullVolume() });
-  }
-
-  #fullVolume(): string {
-    return `the volume of ${Math.round(this.volume.size / MIB)} MiB is full`;
-  }
-
-  #explained(what: string): string {
-    const why = this.#log.isVolumeFull ? this.#fullVolume() : this.#log.tail;
-    return why === "" ? what : `${what}: ${why}`;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The output of a program that a host runs as its guest. native-machine.ts passes each line to
+ * The output of a program that a host runs as its guest. supervisor.ts passes each line to
  * `add`, which appends it to a file and keeps what could explain a failure.
  */
 import { appendFileSync, renameSync, statSync } from "node:fs";
@@ -13,6 +13,8 @@ const FILE_BYTES_MAX = 8 * 1_024 * 1_024;
 const FULL = /no space left on device/i;
 /** The first line of an uncaught error, which a stack trace then pushes out of the tail. */
 const UNCAUGHT = /^([\w.]*(Error|Exception)\b|panic:|fatal error:|Caused by:|thread .* panicked)/;
+/** Linux gives no other sign that a reset follows a crash. */
+const PANIC = /Kernel panic - not syncing/;
 /** An error that is followed by more lines than this did not end the program. */
 const TRACE_LINES_MAX = 100;
 
@@ -33,6 +35,14 @@ export class ProgramLog {
     const error = this.#last.findLast((line) => UNCAUGHT.test(line));
     if (error === undefined || lines.includes(error)) return lines.join(" | ");
     return `${error} | ... | ${lines.at(-1)}`;
+  }
+
+  get lastLine(): string {
+    return this.#last.at(-1) ?? "";
+  }
+
+  get hasPanicked(): boolean {
+    return this.#last.some((line) => PANIC.test(line));
   }
 
   add(line: string): void {

@@ -13,6 +13,8 @@ export interface Program {
   /** Asks the host to call `run`. */
   wake(): void;
   setFrozen(isFrozen: boolean): void;
+  /** Boots a guest that has powered itself off. Returns false for any other. */
+  powerOn?(): boolean;
   /** Writes back its page cache, if the host can reach that. */
   flush(done: () => void): void;
   /** Kills it. The next run reports a trap. */

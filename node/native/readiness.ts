@@ -92,13 +92,6 @@ export async function untilReachable(probe: ReadinessProbe, signal: AbortSignal)
   forget(open.length);
 }
 
-/** Explains a VM image that missed the deadline for its start. */
-export function whyImageIsLate({ name, startMs }: NativeFile, hasBooted: boolean): string {
-  const time = `${startMs / 1_000} s`;
-  if (hasBooted) return `${name} booted, but the client's port did not answer within ${time}`;
-  return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
-}
-
 function isReady(probe: ReadinessProbe, onConnect?: () => void): Promise<boolean> {
   const { listen, imageBytes } = probe;
   const attemptMs = imageBytes === undefined ? ATTEMPT_MS : IMAGE_ATTEMPT_MS;

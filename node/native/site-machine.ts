@@ -157,6 +157,10 @@ export class SiteMachine implements Program {
     else this.#phase.guest.flush(done);
   }
 
+  powerOn(): boolean {
+    return this.#phase.guest?.powerOn?.() ?? false;
+  }
+
   fail(why: string): void {
     this.#failure ??= why;
     this.#phase.guest?.fail(why);

@@ -67,7 +67,9 @@ export class MirroredVolume implements NbdDevice {
    * be neither formatted nor mounted.
    */
   claim(guest: string, done: (claim: Claim) => void): void {
-    if (this.#stored.isEmpty) this.write(this.#labelAt, labelOf(guest), () => undefined);
+    // A VM that reboots claims the volume again, and its image must not be copied over its data.
+    if (this.#stored.isEmpty && this.written === 0)
+      this.write(this.#labelAt, labelOf(guest), () => undefined);
     this.read(this.#labelAt, BLOCK_SIZE, (found) => {
       if (labelOf(guest, INSTALLED).equals(found)) done("installed");
       else done(labelOf(guest).equals(found) ? "own" : "foreign");

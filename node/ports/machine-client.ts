@@ -78,6 +78,8 @@ export interface MachineClient {
   observe?(host: ObservedHost, now: Instant): void;
   /** While held, such a guest is stopped and its disk does not change. */
   setHeld?(isHeld: boolean): void;
+  /** Boots a guest that has powered itself off. Returns false for any other. */
+  powerOn?(): boolean;
   /** Writes back the guest's page cache, if it has one. */
   flush?(done: () => void): void;
 }

@@ -123,6 +123,8 @@ const native = v.object({
   ),
   /** Deadline from the boot to being ready. */
   startMs: positive,
+  /** `startMs` counts from the guest's last progress instead. */
+  waitsForProgress: v.optional(v.boolean()),
   /** Its stdout and stderr are appended here. */
   logFile: path,
 });

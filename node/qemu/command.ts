@@ -9,6 +9,7 @@
  * As in ../block/sandbox-script.ts, the script is process 1 of a PID namespace with private mounts,
  * and ends when its stdin closes. The kernel then removes everything, also after SIGKILL.
  */
+import { monitorFlags } from "../block/qemu-monitor.ts";
 import { line, quote } from "../block/shell.ts";
 
 /** The sockets that the command inherits. */
@@ -31,7 +32,7 @@ export const DEVICES_FILE = `${ROOT}/devices`;
  * For each byte on stdin, syncs the memory and prints the device state after its length. The host
  * must not open the memory file itself: closing it would wait for the host's own reply.
  */
-const SYNC = `use IO::Handle; $| = 1; undef $/;
+const SYNC = `use strict; use IO::Handle; $| = 1; undef $/;
   open my $memory, "+<", "${MEMORY_FILE}" or die "memory: $!";
   while (sysread STDIN, $_, 1) {
     $memory->sync or die "fsync: $!";
@@ -58,7 +59,7 @@ export function checkpointCommand(
     ...["-machine", "memory-backend=ram,suppress-vmdesc=on"],
     ...["-global", "migration.send-configuration=off"],
     ...["-netdev", `socket,id=net,fd=${FD.network}`],
-    ...["-chardev", `socket,id=qmp,fd=${FD.monitor}`, "-mon", "qmp,mode=control", "-S"],
+    ...monitorFlags(FD.monitor),
     ...(isResumed ? ["-incoming", "defer"] : []),
   ];
   // Under root, QEMU runs as another user.

@@ -1,7 +1,9 @@
 /** Supplies a checkpointed VM with QEMU. On the standby one waits, so a takeover starts none. */
+
+import type { Shutdown } from "../block/qemu-monitor.ts";
 import type { EmulatorBoot, Emulators } from "../checkpoint/checkpoint-client.ts";
+import type { Report } from "../native/supervisor.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
-import type { Report } from "./meter.ts";
 import { QemuProcess } from "./qemu-process.ts";
 import { Runner } from "./runner.ts";
 import { pagesFor } from "./saved-state.ts";
@@ -21,6 +23,10 @@ export class QemuEmulators implements Emulators {
   start(boot: EmulatorBoot): Runner {
     const takeSpare = (): QemuProcess => this.#takeSpare();
     return new Runner({ ...boot, file: this.#file, report: this.#report, takeSpare });
+  }
+
+  reportPower(state: Shutdown | "on"): void {
+    this.#report("guest-power", { state });
   }
 
   get needsSpare(): boolean {

@@ -1,8 +1,7 @@
 /** Sums up what a serving VM's checkpoints cost, and reports that in events. */
 import type { DiskAction } from "../checkpoint/pieces.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
-
-export type Report = (what: string, fields: Readonly<Record<string, unknown>>) => void;
+import type { Report } from "../native/supervisor.ts";
 
 /** The shortest period of the events. It grows with the uptime, which bounds the log. */
 const PERIOD_MS = 250;

@@ -8,18 +8,23 @@ import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
 import { type NbdDevice, serveNbd } from "../block/nbd-server.ts";
+import { Monitor } from "../block/qemu-monitor.ts";
 import type { WorkingMemory } from "../checkpoint/working-memory.ts";
+import { invariant } from "../core/invariant.ts";
+import type { Exit } from "../native/supervisor.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
 import { checkpointCommand, DEVICES_FILE, FD } from "./command.ts";
-import { Monitor } from "./monitor.ts";
+
+/** A shell reports a signal as a status above this. */
+const SIGNALLED = 128;
 
 export interface QemuOwner {
   readonly memory: WorkingMemory;
   readonly disk: NbdDevice;
   readonly onFrames: (frames: readonly Buffer[]) => void;
   readonly onOutput: (line: string) => void;
-  /** Called after the last output. A status above 128 stands for a signal. */
-  readonly onExit: (status: number) => void;
+  /** Called after the last output. */
+  readonly onExit: (exit: Exit) => void;
 }
 
 export class QemuProcess {
@@ -52,6 +57,7 @@ export class QemuProcess {
 
   /** Leaves the guest stopped, either before its boot or in the state that `devices` holds. */
   async prepare(devices: Uint8Array | null): Promise<void> {
+    invariant(this.owner !== null, "a guest needs its memory and its disk");
     await this.monitor.call("qmp_capabilities");
     if (devices === null) return;
     this.#socket(FD.devices).write(devices);
@@ -102,7 +108,10 @@ export class QemuProcess {
     this.#child.on("error", (error) => this.owner?.onOutput(error.message));
     this.#child.once("close", (status) => {
       this.isUnused = false;
-      this.owner?.onExit(reported ?? status ?? 255);
+      const code = reported ?? status ?? 255;
+      const hasExitStatus = code <= SIGNALLED;
+      const how = hasExitStatus ? `exit status ${code}` : `signal ${code - SIGNALLED}`;
+      this.owner?.onExit({ how, hasExitStatus, shutdown: this.monitor.shutdown });
     });
   }
 

@@ -1,36 +1,40 @@
 /**
- * Runs a VM under QEMU for as long as this host is active, and cuts its checkpoints.
+ * Runs one boot of a VM under QEMU while this host is active, and cuts its checkpoints.
  *
  * The guest runs until a client waits for output, or for `RUN_MAX_MS`. It is then stopped, and its
  * memory, devices, disk writes and TCP state are taken at that one instant. It stays stopped until
  * the previous checkpoint has entered the log, which bounds what a host holds.
+ *
+ * A checkpoint lacks the firmware's ROMs, so a takeover boots a guest again that does not serve yet.
+ * Until then only its disk writes are logged, for which it need not stop.
  */
 import type { Emulator } from "../checkpoint/feeder.ts";
-import type { Checkpoint } from "../checkpoint/pieces.ts";
+import type { Pages } from "../checkpoint/memory.ts";
+import type { Checkpoint, GuestPhase } from "../checkpoint/pieces.ts";
 import type { Replica } from "../checkpoint/replica.ts";
 import { WorkingDisk } from "../checkpoint/working-disk.ts";
 import { WorkingMemory } from "../checkpoint/working-memory.ts";
+import { invariant } from "../core/invariant.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
-import { ProgramLog } from "../native/program-log.ts";
-import { whyImageIsLate } from "../native/readiness.ts";
+import { type Exit, type Report, Supervisor } from "../native/supervisor.ts";
 import type { StoredVolume } from "../native/volume.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
 import { installImage } from "./install.ts";
-import { type CheckpointCost, CheckpointMeter, type Report } from "./meter.ts";
-import { frameOf, receiveFrame } from "./network/station.ts";
-import { Tcp } from "./network/tcp.ts";
+import { type CheckpointCost, CheckpointMeter } from "./meter.ts";
+import { GuestLink } from "./network/guest-link.ts";
+import { TICK_MS } from "./network/retransmission.ts";
 import { QemuProcess } from "./qemu-process.ts";
 import { loadState, type SavedState, saveState } from "./saved-state.ts";
 import { StartProbe } from "./start-probe.ts";
 
 /** Bounds a checkpoint's size, and the work that a takeover repeats. */
 const RUN_MAX_MS = 500;
-/** The period of TCP's retransmissions, the start probe and the watchdog. */
-const TICK_MS = 200;
 /** QEMU hangs if it neither finishes a command nor uses its memory or disk for this long. */
 const HANG_MS = 5_000;
-/** A shell reports a signal as a status above this. */
-const SIGNALLED = 128;
+const NO_PAGES: Pages = new Map();
+
+/** Whether QEMU executes the guest. Only the memory of a `paused` one is of one instant. */
+type State = "preparing" | "running" | "paused" | "exited" | "stopped";
 
 export interface RunnerOptions {
   readonly file: CheckpointedFile;
@@ -48,17 +52,16 @@ export class Runner implements Emulator {
   readonly #options: RunnerOptions;
   readonly #memory: WorkingMemory;
   readonly #disk: WorkingDisk;
-  readonly #tcp: Tcp;
-  readonly #log: ProgramLog;
-  readonly #ending = new AbortController();
+  readonly #link: GuestLink;
+  readonly #supervisor: Supervisor;
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS);
-  readonly #startedAt = performance.now();
-  readonly #frames: Buffer[] = [];
+  #state: State = "preparing";
   #qemu: QemuProcess | null = null;
   /** Null once the guest serves. */
   #probe: StartProbe | null;
   #meter: CheckpointMeter | null = null;
-  #isRunning = false;
+  /** Set once the last checkpoint of a guest that has shut down is on its way. */
+  #exit: Exit | null = null;
   /** The size of the last checkpoint, or null until the replica has applied it. */
   #appliedBytes: number | null = 0;
   /** Tests again what `#until` waits for. */
@@ -68,41 +71,51 @@ export class Runner implements Emulator {
   #silence: { readonly requests: number; durationMs: number } | null = null;
 
   constructor(options: RunnerOptions) {
-    const { file, replica } = options;
+    const { file, replica, report } = options;
+    const { phase, streams, reboots } = replica.registers;
+    const fail = (why: string): void => {
+      this.stop();
+      options.fail(why);
+    };
     this.#options = options;
-    this.#log = new ProgramLog(file.logFile);
+    this.#supervisor = new Supervisor({
+      file,
+      volumeBytes: file.imageBytes,
+      reboots,
+      report,
+      fail,
+    });
     this.#memory = new WorkingMemory(replica.memory);
     this.#disk = this.#openDisk();
-    // A checkpoint lacks the firmware's ROMs. So a guest that does not serve yet boots again.
-    const { isStarting, streams } = replica.registers;
-    const saved = isStarting ? null : loadState(this.#memory, file.checkpoints.memoryBytes);
-    this.#probe = isStarting ? new StartProbe(file) : null;
-    this.#tcp = new Tcp(
+    const saved =
+      phase === "serving" ? loadState(this.#memory, file.checkpoints.memoryBytes) : null;
+    this.#probe = saved === null ? new StartProbe(file) : null;
+    this.#link = new GuestLink(
       {
         guestPort: file.checkpoints.guestPort,
         streams: () => this.#probe?.streams ?? streams,
-        transmit: (segment) => this.#frames.push(frameOf(segment)),
+        send: (frames) => this.#qemu?.transmit(frames),
       },
       saved?.tcp,
     );
-    this.#run(saved).catch((error: unknown) => this.#failWith(error));
+    this.#spawn(saved === null ? this.#boot() : this.#takeOver(saved));
   }
 
   takeInput(): void {
-    if (!this.#isRunning) return;
-    this.#tcp.transmit();
-    this.#qemu?.transmit(this.#frames.splice(0));
+    this.#link.transmit();
     this.#wake();
   }
 
   applied(bytes: number): void {
     this.#appliedBytes = bytes;
-    this.#wake();
+    if (this.#exit === null) this.#wake();
+    else this.#supervisor.takeExit(this.#exit);
   }
 
   stop(): void {
-    this.#ending.abort();
-    this.#isRunning = false;
+    this.#state = "stopped";
+    this.#link.pause();
+    this.#supervisor.stop();
     clearInterval(this.#ticker);
     this.#qemu?.kill();
   }
@@ -129,44 +142,53 @@ export class Runner implements Emulator {
     );
   }
 
-  async #run(saved: SavedState | null): Promise<void> {
-    const { file, takeSpare } = this.#options;
-    if (saved === null) await this.#install();
-    const qemu = saved === null ? new QemuProcess(file, false) : takeSpare();
+  async #takeOver({ devices, clockMs }: SavedState): Promise<void> {
+    const qemu = this.#own(this.#options.takeSpare());
+    this.#supervisor.enter("serving");
+    await this.#watched(qemu.prepare(devices));
+    await this.#watched(this.#resume(qemu));
+    await this.#cycle(qemu, clockMs);
+  }
+
+  /** The supervisor's deadline stands in for the watchdog: QEMU may load from a cold disk. */
+  async #boot(): Promise<void> {
+    const { file } = this.#options;
+    let isInstalled = false;
+    const install = async (): Promise<void> => {
+      await installImage(file, this.#disk.volume, this.#supervisor);
+      isInstalled = true;
+      this.#wake();
+    };
+    this.#spawn(install());
+    await this.#logDiskUntil(() => isInstalled);
+    this.#memory.beginBoot();
+    this.#supervisor.enter("booting");
+    const qemu = this.#own(new QemuProcess(file, false));
+    await qemu.prepare(null);
+    await this.#resume(qemu);
+    await this.#logDiskUntil(() => this.#probe === null);
+    await this.#cycle(qemu, null);
+  }
+
+  #own(qemu: QemuProcess): QemuProcess {
     this.#qemu = qemu;
     qemu.owner = {
       memory: this.#memory,
-      disk: this.#disk.volume,
+      disk: this.#supervisor.watch(this.#disk.volume),
       onFrames: (frames) => this.#receive(frames),
-      onOutput: (line) => this.#log.add(line),
-      onExit: (status) => this.#takeExit(status),
+      onOutput: (line) => this.#supervisor.takeOutput(line),
+      onExit: (exit) => this.#spawn(this.#takeExit(exit)),
     };
-    // A boot has its own deadline, which allows for loading QEMU from a cold disk.
-    await (saved === null ? qemu.prepare(null) : this.#watched(qemu.prepare(saved.devices)));
-    await this.#cycle(qemu, saved?.clockMs ?? null);
+    return qemu;
   }
 
-  /** The image reaches the volume in checkpoints that hold only disk writes. */
-  async #install(): Promise<void> {
+  async #logDiskUntil(isDone: () => boolean): Promise<void> {
     const disk = this.#disk;
-    const progress = { isDone: false };
     disk.blocksWhenFull = true;
-    installImage(
-      this.#options.file,
-      disk.volume,
-      (line) => this.#log.add(line),
-      this.#ending.signal,
-    ).then(
-      () => {
-        progress.isDone = true;
-        this.#wake();
-      },
-      (error: unknown) => this.#failWith(error),
-    );
     do {
-      await this.#until(() => this.#isApplied && (progress.isDone || disk.isCheckpointDue));
-      this.#cut();
-    } while (!progress.isDone);
+      await this.#until(() => this.#isApplied && (isDone() || disk.hasChanges));
+      this.#cut("starting", NO_PAGES);
+    } while (!isDone());
     disk.blocksWhenFull = false;
   }
 
@@ -175,32 +197,52 @@ export class Runner implements Emulator {
     const { memoryBytes } = this.#options.file.checkpoints;
     let clockMs = savedClockMs;
     let last: Omit<CheckpointCost, "bytes"> | null = null;
-    await this.#resume(qemu);
     for (;;) {
-      await this.#untilDue(last?.pauseMs ?? 0);
-      this.#isRunning = false;
-      await this.#watched(monitor.call("stop"));
+      if (clockMs !== null) await this.#untilDue(last?.pauseMs ?? 0);
+      await this.#watched(this.#pause(qemu));
       await this.#until(() => this.#isApplied);
       if (last !== null) this.#measure({ ...last, bytes: this.#appliedBytes ?? 0 });
       const devices = await this.#watched(qemu.save());
-      if (clockMs !== null) clockMs += monitor.stoppedAt - monitor.resumedAt;
-      else if (this.#probe === null) clockMs = monitor.stoppedAt;
-      saveState(this.#memory, memoryBytes, {
-        devices,
-        tcp: this.#tcp.save(),
-        clockMs: clockMs ?? 0,
-      });
-      const { disk } = this.#cut();
-      await this.#resume(qemu);
+      while (this.#memory.isBooting) {
+        this.#cut("starting", this.#memory.cutBoot());
+        await this.#until(() => this.#isApplied);
+      }
+      // The first pause carries the whole boot, and no client waits for it.
+      const isFirst = clockMs === null;
+      clockMs = clockMs === null ? Date.now() : clockMs + monitor.stoppedAt - monitor.resumedAt;
+      saveState(this.#memory, memoryBytes, { devices, tcp: this.#link.tcp.save(), clockMs });
+      const { disk } = this.#cut("serving", this.#memory.cut());
+      await this.#watched(this.#resume(qemu));
       const pauseMs = Math.max(0, monitor.resumedAt - monitor.stoppedAt);
-      if (clockMs !== null) last = { pauseMs, disk, clockBehindMs: monitor.resumedAt - clockMs };
+      if (!isFirst) last = { pauseMs, disk, clockBehindMs: monitor.resumedAt - clockMs };
     }
   }
 
+  async #pause({ monitor }: QemuProcess): Promise<void> {
+    invariant(this.#state === "running", "only a running guest is paused");
+    this.#link.pause();
+    await monitor.call("stop");
+    this.#state = "paused";
+  }
+
   async #resume({ monitor }: QemuProcess): Promise<void> {
-    await this.#watched(monitor.call("cont"));
-    this.#isRunning = true;
-    this.takeInput();
+    await monitor.call("cont");
+    this.#state = "running";
+    this.#link.resume();
+  }
+
+  /** A guest that shuts down has just written out its cache, so its writes are logged (rule CP8). */
+  async #takeExit(exit: Exit): Promise<void> {
+    this.#state = "exited";
+    this.#silence = null;
+    this.#link.pause();
+    if (exit.shutdown === undefined) {
+      this.#supervisor.takeExit(exit);
+      return;
+    }
+    await this.#until(() => this.#isApplied);
+    this.#exit = exit;
+    this.#cut(exit.shutdown, NO_PAGES);
   }
 
   /**
@@ -217,9 +259,8 @@ export class Runner implements Emulator {
     );
     await this.#until(() => {
       if (passed.has(RUN_MAX_MS) || this.#disk.isCheckpointDue) return true;
-      if (!this.#isApplied || this.#probe !== null) return false;
-      if (this.#options.replica.registers.isStarting) return true;
-      return this.#tcp.isCheckpointDue && (!this.#tcp.hasUnanswered || passed.has(lastPauseMs));
+      const { isCheckpointDue, hasUnanswered } = this.#link.tcp;
+      return this.#isApplied && isCheckpointDue && (!hasUnanswered || passed.has(lastPauseMs));
     });
     for (const timer of timers) clearTimeout(timer);
   }
@@ -228,20 +269,20 @@ export class Runner implements Emulator {
     return this.#appliedBytes !== null;
   }
 
-  /** Never resolves once the runner has stopped. */
+  /** Never resolves once the runner has stopped, or after the next call. */
   #until(isMet: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {
-        if (!this.#ending.signal.aborted && isMet()) resolve();
+        if (this.#state !== "stopped" && isMet()) resolve();
       };
       this.#wake();
     });
   }
 
-  #cut(): Checkpoint {
-    const isStarting = this.#probe !== null;
-    const sessions = isStarting ? [] : this.#tcp.takeActions();
-    const checkpoint = { pages: this.#memory.cut(), disk: this.#disk.cut(), sessions, isStarting };
+  #cut(phase: GuestPhase, pages: Pages): Checkpoint {
+    invariant(pages.size === 0 || this.#state === "paused", "memory is cut while the guest pauses");
+    const sessions = this.#probe === null ? this.#link.tcp.takeActions() : [];
+    const checkpoint = { pages, disk: this.#disk.cut(), sessions, phase };
     this.#appliedBytes = null;
     this.#options.offer(checkpoint);
     return checkpoint;
@@ -253,18 +294,21 @@ export class Runner implements Emulator {
   }
 
   #receive(frames: readonly Buffer[]): void {
-    for (const frame of frames) {
-      const segment = receiveFrame(frame, (reply) => this.#frames.push(reply));
-      if (segment !== null) this.#tcp.receive(segment);
-    }
-    const probe = this.#probe;
-    if (probe !== null) {
-      const hadBooted = probe.hasBooted;
-      probe.take(this.#tcp.takeActions());
-      if (probe.hasBooted && !hadBooted) this.#options.report("guest-booted", {});
-      if (probe.isReady) this.#probe = null;
-    }
+    this.#link.receive(frames);
+    this.#probe?.take(this.#link.tcp.takeActions());
+    this.#followProbe();
     this.takeInput();
+  }
+
+  #followProbe(): void {
+    const supervisor = this.#supervisor;
+    if (this.#probe?.hasBooted === true && supervisor.phase === "booting")
+      supervisor.enter("starting");
+    if (this.#probe?.isReady !== true) return;
+    // The probe's farewell, if its protocol has one.
+    this.#link.transmit();
+    this.#probe = null;
+    supervisor.enter("serving");
   }
 
   async #watched<Result>(command: Promise<Result>): Promise<Result> {
@@ -276,45 +320,23 @@ export class Runner implements Emulator {
 
   /** Silence is counted in ticks, so a host that was itself stopped does not blame QEMU. */
   #tick(): void {
-    const { file } = this.#options;
     const requests = this.#qemu?.requests ?? 0;
     if (this.#silence?.requests === requests && this.#pendingReads === 0)
       this.#silence.durationMs += TICK_MS;
     else if (this.#silence !== null) this.#silence = { requests, durationMs: 0 };
     if ((this.#silence?.durationMs ?? 0) >= HANG_MS)
-      this.#fail(`${file.name} hangs: QEMU has not answered for ${HANG_MS / 1_000} s`);
-    if (this.#probe !== null && performance.now() - this.#startedAt > file.startMs)
-      this.#fail(this.#explained(whyImageIsLate(file, this.#probe.hasBooted)), "timeout");
+      this.#supervisor.fail(`hangs: QEMU has not answered for ${HANG_MS / 1_000} s`);
+    this.#followProbe();
     this.#probe?.tick(TICK_MS);
-    this.#tcp.tick();
+    if (this.#supervisor.phase === "booting") this.#link.tcp.retryHandshakes();
     this.takeInput();
   }
 
-  #takeExit(status: number): void {
-    const { file, report } = this.#options;
-    const hasBooted = this.#probe?.hasBooted ?? true;
-    const hasExited = status <= SIGNALLED;
-    const how = hasExited ? `exit status ${status}` : `signal ${status - SIGNALLED}`;
-    const early = hasBooted ? "did not start" : "did not boot";
-    const why = this.#explained(`${file.name} ${this.#probe === null ? "ended" : early} (${how})`);
-    if (hasExited && hasBooted) report("guest-exited", { why });
-    this.#fail(why, hasExited && this.#probe !== null ? "exit" : undefined);
-  }
-
-  #failWith(error: unknown): void {
-    const why = error instanceof Error ? error.message : String(error);
-    this.#fail(this.#explained(`${this.#options.file.name} cannot run: ${why}`));
-  }
-
-  /** @param cause set if the guest itself failed to start */
-  #fail(why: string, cause?: "exit" | "timeout"): void {
-    if (this.#ending.signal.aborted) return;
-    if (cause !== undefined) this.#options.report("guest-not-started", { cause, why });
-    this.stop();
-    this.#options.fail(why);
-  }
-
-  #explained(what: string): string {
-    return this.#log.tail === "" ? what : `${what}: ${this.#log.tail}`;
+  #spawn(task: Promise<void>): void {
+    task.catch((error: unknown) =>
+      this.#supervisor.fail(
+        `cannot run: ${error instanceof Error ? error.message : String(error)}`,
+      ),
+    );
   }
 }

@@ -43,6 +43,7 @@ export type ControlRequest =
   /** Hosts only: pauses the machine's thread after its current run, then replies (`isPaused`). */
   | ({ readonly kind: "pause-machine"; readonly id: number } & ForVm)
   | ({ readonly kind: "flush-guest"; readonly id: number } & ForVm)
+  | ({ readonly kind: "power-on-guest"; readonly id: number } & ForVm)
   | ({ readonly kind: "resume-machine"; readonly id: number } & ForVm)
   /** Hosts only: the guest traps at its next input (`hasCrashed`). */
   | ({ readonly kind: "crash-machine"; readonly id: number } & ForVm)

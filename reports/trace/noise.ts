@@ -10,6 +10,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-not-started",
   "guest-files",
   "guest-disk-wait",
+  "guest-progress",
   "guest-io",
   "checkpoints",
 ]);

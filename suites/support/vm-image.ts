@@ -2,7 +2,7 @@
  * Builds small bootable disks with the manual's script. `.ci/run` unpacks its packages into the folder
  * that FAULTLINE_VM_PARTS names.
  */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { packageRoot } from "../../harness/support/package-paths.ts";
@@ -27,6 +27,17 @@ export async function buildRedisImage(
   const durable = `redis-server --protected-mode no --appendonly yes --appendfsync ${appendfsync}`;
   const command = appendfsync === undefined ? [] : durable.split(" ");
   await execa("sh", [SCRIPT, image, ...command], { cwd });
+}
+
+const SHELL_SERVER = `/busybox mkdir -p /bin; /busybox --install -s /bin; /bin/sync
+exec /bin/nc -ll -p 23 -e /bin/sh`;
+
+/** Writes `shell.qcow2` into `cwd`, and returns its path. Each client of port 23 gets a shell. */
+export async function buildShellImage(cwd: string): Promise<string> {
+  mkdirSync(join(cwd, "files"));
+  writeFileSync(join(cwd, "files/start"), SHELL_SERVER);
+  await execa("sh", [SCRIPT, "shell.qcow2", "dash", "start"], { cwd, env: { FILES: "files" } });
+  return join(cwd, "shell.qcow2");
 }
 
 export const IMAGE_OPTIONS = "--option client=redis://vm:6379 --option memoryMB=256";

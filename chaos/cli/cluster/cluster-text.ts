@@ -236,6 +236,8 @@ function stateOf(view: HostView, status: ClusterStatus): string {
 function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus): string {
   const hasOneVm = status.pool === undefined && protectionLevelOf(status) !== null;
   if (!hasOneVm || !runs || outageOf(host, alive, status) !== null) return "";
+  const power = status.vms?.[0]?.power?.state;
+  if (power !== undefined) return power === "off" ? ", its VM is powered off" : ", its VM reboots";
   return suspended ? ", its VM is suspended" : ", runs the VM";
 }
 

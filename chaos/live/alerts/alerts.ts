@@ -11,6 +11,7 @@ import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
+import { powerAlerts } from "../guest-power.ts";
 import { failingGuestAlerts, GUEST_TRAPPED } from "./failing-guests.ts";
 import { HOST_STALLED, MACHINE_BUSY, recentAlerts } from "./recent.ts";
 import { unreachableAlert } from "./unreachable.ts";
@@ -49,6 +50,7 @@ export function alertsOf(
   return [
     ...unreachable.map((node) => unreachableAlert(node, rig.bed, project)),
     ...exits.map((exit) => exitAlert(exit, rig)),
+    ...powerAlerts(status.vms ?? []),
     ...failing,
     ...silenceAlerts(status, (vm) => incidents.silentSites(vm), cure),
     ...drAlerts(status, cure),
@@ -67,8 +69,8 @@ function silenceAlerts(
   silentSites: SilentSites,
   cure: string | null,
 ): readonly ClusterAlert[] {
-  const details = vms.flatMap(({ vm }) => {
-    const sites = silentSites(vm);
+  const details = vms.flatMap(({ vm, power }) => {
+    const sites = power === undefined ? silentSites(vm) : [];
     return sites.length === 0
       ? []
       : `${vm} does not reply to clients at site ${sites.join(" or ")}`;

@@ -43,6 +43,8 @@ export interface VmStatus {
   readonly inSync?: boolean;
   /** Clients would be served after the loss of either host. */
   readonly redundant: boolean;
+  /** Present while an image is down at its own request. */
+  readonly power?: { readonly state: "rebooting" | "off"; readonly host: string };
   /** Null unless a resync is running. */
   readonly resyncPercent: number | null;
   readonly health?: readonly HostHealth[];

@@ -54,6 +54,18 @@ const foldOf = eventFold(
       });
     for (const [vm, command] of state.commands)
       if (SITE_MOVES.includes(command.op)) state.commands.set(vm, siteMoveAfter(event, command));
+    if (isEvent(event, "guest-power") && event.state !== "on") {
+      const label = event.state === "off" ? "power-off of the guest" : "reboot of the guest";
+      const host = event.source.split(" ")[1] ?? "";
+      state.commands.set(event.vm ?? "", {
+        op: event.what,
+        host,
+        label,
+        at,
+        isActive: false,
+        isMove: true,
+      });
+    }
     return state;
   },
 );

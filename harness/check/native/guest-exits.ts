@@ -6,6 +6,7 @@ import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";
 import { READS } from "./commit-cost.ts";
+import { guestStarts } from "./guest-starts.ts";
 
 type Call = Pick<AnyOperation, "f" | "invokedAt" | "end">;
 
@@ -43,12 +44,23 @@ export function checkGuestExits(
     ...(first === undefined
       ? []
       : [`the guest exited ${times} ${seconds(first.at)}: ${first.why}`]),
+    ...shutdownsOf(events),
   ];
   const hasStopped =
     full !== undefined && (exits.some(({ at }) => at >= full.at) || areLastFailing(operations));
   if (!hasStopped) return { checks: [], warnings: findings };
   const why = `${findings.join("; ")}. Raise topology.volumeBlocks, or write less`;
   return { checks: [{ name: "volume", verdict: "fail", why }], warnings: [] };
+}
+
+/** The reboots of a set-up, before the first reply, disturb no measurement. */
+function shutdownsOf(events: readonly RunEvent[]): readonly string[] {
+  const servedAt = guestStarts(events)[0]?.at ?? 0;
+  const changes = eventsNamed(events, "guest-power").filter(({ at }) => at > servedAt);
+  return Object.entries({ rebooting: "rebooted", off: "powered off" }).flatMap(([name, verb]) => {
+    const first = changes.find(({ state }) => state === name);
+    return first === undefined ? [] : `the guest ${verb} by itself, first at ${seconds(first.at)}`;
+  });
 }
 
 /** Replaces the check `recovery` if a full volume stopped the service. */

@@ -19,6 +19,8 @@ await t.test("each mistake has its message", async (t) => {
     "secret.qcow2": qcow2((head) => head.writeUInt32BE(2, 32)),
     "large.qcow2": qcow2((head) => head.writeBigUInt64BE(20n * 2n ** 30n, 24)),
     "move.yaml": "steps: [{ atMs: 0, operator: migrate, on: active }]",
+    "server.vmdk": "KDMV",
+    "server.vhdx": "vhdxfile",
     "text.img": "no disk",
   });
   const client = "--option client=redis://vm:6379";
@@ -28,6 +30,8 @@ await t.test("each mistake has its message", async (t) => {
     [`./secret.qcow2 ${client}`, /is encrypted/],
     [`./large.qcow2 ${client}`, /has 20480 MiB, but the volume holds 16384/],
     [`./text.img ${client}`, /cannot boot/],
+    [`./server.vmdk ${client}`, /VMDK\s+image.*qemu-img\s+convert.*server-converted/s],
+    [`./server.vhdx ${client}`, /VHDX\s+image.*qemu-img\s+convert/s],
     [`./absent.raw ${client}`, /cannot be read: no such file/],
     ["./good.qcow2", /client must give the protocol and port/],
     [

@@ -17,7 +17,7 @@ function filling(byte: number, count = SPEC.pages, more: Partial<Checkpoint> = {
   const pages = new Map(
     Array.from({ length: count }, (_, page) => [page, Buffer.alloc(PAGE_BYTES, byte)]),
   );
-  return { pages, disk: [], sessions: [], isStarting: false, ...more };
+  return { pages, disk: [], sessions: [], phase: "serving", ...more };
 }
 
 function payloadsOf(checkpoint: Checkpoint, { memory, registers }: Replica): EntryPayload[] {
@@ -41,7 +41,7 @@ class Active {
   readonly injected: EntryPayload[] = [];
   readonly calls: string[] = [];
   offer: (checkpoint: Checkpoint) => void = () => undefined;
-  readonly #feeder = new Feeder(this.replica, {
+  readonly feeder = new Feeder(this.replica, {
     startEmulator: (offer) => {
       this.offer = offer;
       this.calls.push(`start after ${this.replica.registers.checkpoints}`);
@@ -51,12 +51,13 @@ class Active {
         stop: () => this.calls.push("stop"),
       };
     },
+    reportPower: (state) => this.calls.push(state),
     inject: (payloads) => this.injected.push(...payloads),
     defer: (act) => act(),
   });
 
   observe(host: Partial<FeederHost> = {}): void {
-    this.#feeder.observe({ running: true, lastEntry: 0, follower: null, ...host }, 0);
+    this.feeder.observe({ running: true, lastEntry: 0, follower: null, completed: 0, ...host }, 0);
   }
 
   acknowledge(received = this.replica.registers.exec): void {
@@ -112,8 +113,8 @@ await t.test("a damaged or repeated checkpoint fails the machine", async (t) => 
   const damaged = [
     Buffer.alloc(0),
     Buffer.alloc(13, 99),
-    encodePiece("end"),
-    encodePiece("copy", 0, 1, Buffer.alloc(9, 1)),
+    encodePiece({ kind: "end", phase: "serving" }),
+    encodePiece({ kind: "copy", from: 0, to: 1, change: Buffer.alloc(9, 1) }),
   ];
   const logs = [
     [...first, ...first],
@@ -220,4 +221,57 @@ await t.test("changes reproduce any series of writes", async (t) => {
     for (const change of [...memory.changesTo(working.cut())]) memory.apply(change);
     t.ok(contentsOf(memory).equals(model));
   }
+});
+
+await t.test("a shutdown takes effect once its writes are durable", async (t) => {
+  const disk = [{ kind: "write", lba: 3, data: Buffer.alloc(PAGE_BYTES, 9) }] as const;
+  for (const phase of ["rebooting", "off"] as const) {
+    const active = new Active();
+    active.observe();
+    active.offer(filling(0, 0, { disk, phase }));
+    active.execute();
+    active.observe();
+    t.same(active.calls.splice(0), ["start after 0"]);
+    active.observe({ completed: 1 });
+    t.equal(active.feeder.powerOn(), phase === "off");
+    const wait = phase === "off" ? ["off"] : [];
+    t.same(active.calls.splice(0), ["applied", "stop", ...wait, "rebooting", "start after 1"]);
+    for (const next of ["starting", "serving"] as const) {
+      active.offer(filling(1, 1, { phase: next }));
+      active.execute();
+      active.observe({ completed: 1 });
+    }
+    t.same(active.calls, ["applied", "applied", "on"], "it is on once the replica takes clients");
+  }
+});
+
+await t.test("a reboot keeps no memory and no connection", async (t) => {
+  const replica = new Replica(SPEC);
+  run(replica, [...payloadsOf(filling(1), replica), OPEN, { ...OPEN, session: 8 }]);
+  const sessions = [{ kind: "fin", session: 8 }] as const;
+  const last = payloadsOf(filling(0, 0, { sessions, phase: "rebooting" }), replica);
+  const { outputs } = run(replica, [...last, { ...OPEN, session: 9 }]);
+  t.same(
+    outputs.map(({ session, what }) => `${session} ${what}`),
+    ["8 fin", "7 reset", "9 accept", "9 reset"],
+  );
+  t.same([replica.registers.streams.size, replica.memory.page(0)[0]], [0, 0]);
+});
+
+await t.test("the memory of a boot reaches the replica in parts", async (t) => {
+  const memory = new Memory(2_500);
+  const working = new WorkingMemory(memory);
+  const model = Buffer.alloc(memory.pages * PAGE_BYTES, "eleven byte");
+  working.beginBoot();
+  working.write(5, model.subarray(5));
+  working.write(0, model.subarray(0, 5));
+  const sizes: number[] = [];
+  while (working.isBooting) {
+    const pages = working.cutBoot();
+    sizes.push(pages.size);
+    t.ok(working.read(0, model.length).equals(model));
+    for (const change of [...memory.changesTo(pages)]) memory.apply(change);
+  }
+  t.same(sizes, [1_024, 1_024, 452]);
+  t.ok(contentsOf(memory).equals(model));
 });

@@ -50,6 +50,7 @@ const CHANGES = [
   "fault",
   "dr-role",
   ...RECORD_CHANGES,
+  "guest-power",
   ...GUEST_FAILURES,
 ];
 
@@ -67,6 +68,8 @@ class Cluster {
   readonly crashed = new Set<string>();
   /** Hosts whose native guest failed by itself, and has not served since. */
   readonly failing = new Set<string>();
+  /** The guest has rebooted or powered off by itself, and has not served since. */
+  isShutDown = false;
   /** Hosts that started with a block that fails its checksum, and have not been in sync since. */
   readonly torn = new Set<unknown>();
   faults: readonly Impairment[] = [];
@@ -144,6 +147,8 @@ function applyToHost(host: string, event: RunEvent, cluster: Cluster): void {
   const { states, pages, crashed, failing, torn } = cluster;
   if (GUEST_FAILURES.includes(event.what)) failing.add(host);
   if (event.what === "vm" && event.state === "announced") failing.delete(host);
+  if (event.what === "guest-power") cluster.isShutDown = event.state !== "on";
+  if (event.what === "vm" && event.state === "booting") cluster.isShutDown = false;
   if (isTorn(event)) torn.add(host);
   if (event["derived"] === "duplex" || event["derived"] === "pre-elected") torn.delete(host);
   if (event.what === "state") states.set(host, event["derived"]);
@@ -192,6 +197,7 @@ function defectOf(host: string, cluster: Cluster): string | null {
   if (state === "stopped") return HALTED;
   if (state === "split-brain") return "was in a split brain";
   if (fault !== undefined) return `was impaired by ${fault.fault}`;
+  if (cluster.isShutDown) return "had a guest that shut itself down";
   if (cluster.crashed.has(host) && cluster.failing.has(host)) return GUEST_FAILED;
   if (cluster.crashed.has(host)) return "was backing off after a guest crash";
   if (copy !== "in-sync" && copy !== "ahead") return STALE;

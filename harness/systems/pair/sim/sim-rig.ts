@@ -96,6 +96,7 @@ export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions):
     marks: bed.marks,
     machines: machinesOf(vmName(0)),
     machinesOf,
+    powerOnGuest: async (name) => living(name, vmName(0)).machine().powerOn?.() ?? false,
     peek,
     inspect: (host) => describeCore(peek(host), system.hosts(), host),
     kill: midStepKill(bed, cluster, options.killAtEffectPerMille, inFlightWrites),

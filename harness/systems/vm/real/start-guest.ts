@@ -3,33 +3,27 @@
  * guest needs tools, time to install itself, and a check of its file system at the end.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { STORAGE } from "../../../../node/core/pool/contract.ts";
 import type { Members } from "../../../bed/local/address-plan.ts";
 import { blankDisk, openFileDisk } from "../../../bed/local/file-disk.ts";
 import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
-import { nameOf } from "../../../check/events.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
-import { guestStarts } from "../../../check/native/guest-starts.ts";
-import { RECOVERY_HOST } from "../../../record/dr.ts";
 import type { FieldsOf } from "../../../record/events.ts";
-import type { RunEvent } from "../../../record/types.ts";
 import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
-import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
 import { isNative, programOf } from "../guests/guest.ts";
 import { requireCheckpointTools } from "../guests/image/checkpoints.ts";
-import { accelerator, EMULATED_PROCESSOR } from "../guests/image/qemu.ts";
-import type { HostedProgram } from "../guests/native/contract.ts";
+import { accelerator } from "../guests/image/qemu.ts";
 import { requireDataFits } from "../guests/native/data-folder.ts";
-import { requireInstalled, START_TIMEOUT_MS } from "../guests/native/host-file.ts";
+import { requireInstalled } from "../guests/native/host-file.ts";
 import { configuredGuestOf, isCheckpointed } from "../guests/registry.ts";
 import { withLinkLoops } from "./guest-route.ts";
 import { withCleanStop, withLayers } from "./isolated-guest.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
-import { CONTAINER_LOG } from "../../../bed/compose/agent-protocol.ts";
+import { untilServing } from "./until-serving.ts";
 
 interface Started<Whole> {
   readonly rig: Whole;
@@ -46,11 +40,6 @@ export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
   return hasRoute ? withLinkLoops(members) : members;
 }
 
-/** A cluster that has not begun a boot by then is blocked, which its caller reports. */
-const BOOT_BEGINS_US = 10_000_000;
-/** The host's own start timeout must expire first, since it knows the reason. */
-const MARGIN_MS = 30_000;
-
 /**
  * Starts a cluster. Waits until a native guest serves, so that no later deadline has to allow for
  * its installation.
@@ -62,7 +51,7 @@ export async function startWithGuest<Whole extends Rig>(
   options: RealOptions,
   start: () => Promise<Started<Whole>>,
 ): Promise<Whole> {
-  const { env, signal, onProgress } = options;
+  const { env, onProgress } = options;
   const guest = configuredGuestOf(spec);
   const program = programOf(guest);
   if (!isNative(guest) || program === undefined) return (await start()).rig;
@@ -73,7 +62,8 @@ export async function startWithGuest<Whole extends Rig>(
   const version = await versionOf(program, env);
   if (isCheckpointed(spec)) requireCheckpointTools(env);
   const started = await start();
-  const { nodes } = started;
+  const { bed } = started.nodes;
+  const { runDir } = bed.real;
   const rig = program.folders === undefined ? started.rig : isolated(started, options);
   const processor = isCheckpointed(spec) ? "tcg" : accelerator();
   const mounts = { image: processor, service: "loop", program: mounterHere() } as const;
@@ -92,16 +82,30 @@ export async function startWithGuest<Whole extends Rig>(
     onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
     if (isImage)
       onProgress?.(
-        `a full system boots for minutes; its console goes to ${join(nodes.bed.real.runDir, "*.guest.log")}`,
+        `a full system boots for minutes; its console goes to ${join(runDir, "*.guest.log")}`,
       );
-    await untilServing(started, program, signal);
+    await untilServing(started.rig, { ...options, program, isImage, spec, bed });
   } catch (error: unknown) {
     await rig.teardown();
+    // No client has written to these disks. A data folder lies elsewhere, and is kept.
+    rmSync(join(runDir, "disks"), { recursive: true, force: true });
     throw error;
   }
   // A VM image's file systems belong to its own operating system, so they get no fsck.
-  if (isImage) return rig;
+  if (isImage) return withPowerOn(started);
   return withFsck({ ...started, rig }, withSystemFolders(env["PATH"]), mount !== "loop");
+}
+
+const POWER_ON_WITHIN_MS = 10_000;
+
+function withPowerOn<Whole extends Rig>({ rig, nodes }: Started<Whole>): Whole {
+  return {
+    ...rig,
+    async powerOnGuest(host: string): Promise<boolean> {
+      const reply = await nodes.ask(host, { kind: "power-on-guest" }, POWER_ON_WITHIN_MS);
+      return reply["wasOff"] === true;
+    },
+  };
 }
 
 function isolated<Whole extends Rig>({ rig, nodes }: Started<Whole>, options: RealOptions): Whole {
@@ -135,38 +139,4 @@ function withFsck<Whole extends Rig>(
       for (const finding of await Promise.all(copies().map(check))) rig.report("fsck", finding);
     },
   };
-}
-
-const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
-
-async function untilServing(
-  { rig, nodes }: Started<Rig>,
-  { name, startTimeoutMs = START_TIMEOUT_MS }: HostedProgram,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const find = (state: string): RunEvent | undefined =>
-    rig.events().find((event) => event.what === "vm" && event.state === state);
-  const until = (withinUs: number, isMet: () => boolean): Promise<boolean> =>
-    rig.waitFor(() => signal?.aborted === true || isMet(), rig.now() + withinUs);
-  const isOver = (): boolean =>
-    find("trapped") !== undefined ||
-    guestStarts(rig.events(), rig.drStatus !== undefined).length > 0;
-  if (await until(BOOT_BEGINS_US, () => find("booting") !== undefined))
-    await until(1_000 * (startTimeoutMs + MARGIN_MS), isOver);
-  signal?.throwIfAborted();
-  const trapped = find("trapped");
-  if (trapped === undefined) return;
-  const why = String(trapped["why"]);
-  const host = nameOf(trapped.source, "host") ?? RECOVERY_HOST;
-  const log =
-    nodes.bed.platform.logFileOf(host) === CONTAINER_LOG
-      ? `\`faultline logs ${host}\``
-      : join(nodes.bed.real.runDir, `${host}.guest.log`);
-  const hint = why.endsWith(" is full")
-    ? `Raise topology.volumeBlocks, or give ${name} less data.`
-    : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;
-  const isEmulated = rig.events().some((event) => event.what === "guest" && event.mount === "tcg");
-  throw new HarnessError("GUEST_NOT_STARTED", why, {
-    hint: isEmulated ? `${hint} ${EMULATED_PROCESSOR}` : hint,
-  });
 }

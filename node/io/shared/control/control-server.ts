@@ -72,6 +72,7 @@ const request = variants<ControlRequest>({
   flip: { id: count, at: count, vm },
   "pause-machine": { id: count, vm },
   "flush-guest": { id: count, vm },
+  "power-on-guest": { id: count, vm },
   "resume-machine": { id: count, vm },
   "crash-machine": { id: count, vm },
   hardware: { id: count, faults: hardwareFaults },
@@ -144,6 +145,9 @@ function handle(
     case "flush-guest":
       if (machine?.flush === undefined) break;
       machine.flush(() => answer({}));
+      return;
+    case "power-on-guest":
+      answer({ wasOff: machine?.powerOn?.() });
       return;
     case "crash-machine":
       answer({ hasCrashed: machine?.crash() ?? false });

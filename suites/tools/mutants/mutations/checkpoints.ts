@@ -37,8 +37,8 @@ export const CHECKPOINT_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: REPLICA,
-        find: "this.#consume(subject, value)",
-        replace: "this.#consume(subject, Number.POSITIVE_INFINITY)",
+        find: "this.#consume(piece.session, piece.position)",
+        replace: "this.#consume(piece.session, Number.POSITIVE_INFINITY)",
       },
     ],
   },
@@ -59,7 +59,7 @@ export const CHECKPOINT_MUTATIONS: readonly Mutation[] = [
   {
     name: "a checkpoint is applied onto any state",
     rule: "CP4",
-    edits: [{ file: REPLICA, find: " || first.subject !== registers.checkpoints", replace: "" }],
+    edits: [{ file: REPLICA, find: " || first.after !== registers.checkpoints", replace: "" }],
     ...scripted("Correct hosts never log such a checkpoint"),
   },
   {
@@ -91,5 +91,17 @@ export const CHECKPOINT_MUTATIONS: readonly Mutation[] = [
       },
     ],
     ...scripted("The simulated guest writes too little to fill a link"),
+  },
+  {
+    name: "a guest reboots before its last writes are durable",
+    rule: "CP8",
+    edits: [{ file: FEEDER, find: "this.#completed >= lastWrite", replace: "true" }],
+    ...scripted("Random plans do not reboot the guest"),
+  },
+  {
+    name: "a guest that reboots takes new connections",
+    rule: "CP9",
+    edits: [{ file: REPLICA, find: 'hasServed && phase !== "serving"', replace: "false" }],
+    ...scripted("Random plans do not reboot the guest"),
   },
 ];

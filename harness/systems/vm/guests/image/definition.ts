@@ -13,7 +13,7 @@ import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
 import type { ClientUrl } from "../../../stack/setup/client-url.ts";
 import type { ImageGuest } from "../guest.ts";
-import type { NativeProgram } from "../native/contract.ts";
+import type { HostedProgram } from "../native/contract.ts";
 import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";
 import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
 import { supportExcept } from "../support.ts";
@@ -27,8 +27,9 @@ const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
 const HOST_PORT = 7_483;
 const EXAMPLE = "Example: --guest ./server.qcow2 --option client=redis://vm:6379";
 
+/** Includes the formats that `readImage` refuses with the command that converts them. */
 export function isImageFile(path: string): boolean {
-  return /\.(qcow2|raw|img)$/i.test(path);
+  return /\.(qcow2|raw|img|vmdk|vhdx?|vdi)$/i.test(path);
 }
 
 /**
@@ -82,10 +83,12 @@ export function loadImageGuest(path: string): ImageGuest {
       const guestPort = url.hosts[0]?.port ?? 0;
       const memoryBytes = Number(options["memoryMB"] ?? OPTIONS.memoryMB) * MIB;
       const checkpoints = isCheckpointed ? { memoryBytes, guestPort } : undefined;
-      const program: NativeProgram = {
+      const startTimeoutMs = Number(options["startMs"] ?? OPTIONS.startMs);
+      const program: HostedProgram = {
         ...base,
         ...readinessOf(url),
-        startTimeoutMs: Number(options["startMs"] ?? OPTIONS.startMs),
+        startTimeoutMs,
+        waitsForProgress: startTimeoutMs === OPTIONS.startMs,
         install: () => copyCommand(image),
         command: (node) => bootCommand(node, guestPort, isCheckpointed),
       };

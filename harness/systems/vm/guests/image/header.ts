@@ -3,6 +3,8 @@
  * refers to.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { basename, extname } from "node:path";
+import { quote } from "../../../../../node/block/shell.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { reasonOf } from "../../../../support/input/text-file.ts";
 
@@ -18,6 +20,13 @@ const SECTOR = 512;
 const QCOW2 = { magic: "QFI\xfb", version: 4, backing: 8, size: 24, crypt: 32, features: 72 };
 /** The feature bit of an image whose data is in another file. */
 const EXTERNAL_DATA = 4n;
+/** How the images of other hypervisors begin. */
+const OTHER_FORMATS = [
+  ["VMDK", /^(KDMV|# Disk DescriptorFile)/],
+  ["VHDX", /^vhdxfile/],
+  ["VHD", /^conectix/],
+  ["VDI", /^<<< .* Disk Image >>>/],
+] as const;
 const BOOT_SIGNATURE = 0xaa55;
 
 /** @throws HarnessError BAD_SCENARIO unless it is one self-contained raw or qcow2 file */
@@ -25,8 +34,11 @@ export function readImage(path: string): Image {
   const refuse = (why: string, hint: string): never => {
     throw new HarnessError("BAD_SCENARIO", `${path}: ${why}`, { hint });
   };
-  const convert = "Make one file of it: qemu-img convert -O qcow2 <image> flat.qcow2";
-  const other = "Convert any other format: qemu-img convert -O qcow2 <image> server.qcow2";
+  const commandFor = (target: string): string =>
+    `qemu-img convert -O qcow2 ${quote(path)} ${quote(`./${target}.qcow2`)}`;
+  const name = basename(path, extname(path));
+  const convert = `Make one file of it: ${commandFor(`${name}-flat`)}`;
+  const other = `Convert it: ${commandFor(`${name}-converted`)}`;
   const head = Buffer.alloc(SECTOR);
   let size = 0;
   try {
@@ -41,6 +53,8 @@ export function readImage(path: string): Image {
     refuse(`cannot be read: ${reasonOf(error)}`, "Name a raw or qcow2 disk image.");
   }
   if (head.toString("latin1", 0, 4) !== QCOW2.magic) {
+    const format = OTHER_FORMATS.find(([, magic]) => magic.test(head.toString("latin1")))?.[0];
+    if (format !== undefined) refuse(`it is a ${format} image, not raw or qcow2`, other);
     if (head.readUInt16LE(SECTOR - 2) !== BOOT_SIGNATURE)
       refuse("it cannot boot: it is neither qcow2 nor a raw disk with a boot sector", other);
     return { path, format: "raw", bytes: Math.ceil(size / SECTOR) * SECTOR };

@@ -56,6 +56,7 @@ export function bootCommand(
   const network = `user,id=net,restrict=on,ipv6=off,hostfwd=tcp:${address}:${port}-:${guestPort}`;
   return [
     ...["setpriv", ...user, ...WITH_HOST, "qemu-system-x86_64", "-nodefaults", "-no-user-config"],
+    // A reboot needs a new process: one that was resumed from a checkpoint has no firmware.
     ...["-sandbox", "on", "-display", "none", "-serial", "stdio", "-no-reboot"],
     // The firmware then writes to the serial console, and gives up at once without a boot loader.
     ...["-machine", "q35,graphics=off", "-boot", "reboot-timeout=0"],

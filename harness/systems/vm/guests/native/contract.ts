@@ -31,7 +31,10 @@ export interface NativeProgram {
   readonly ping?: string | Uint8Array;
   /** The reply must also match this. */
   readonly ready?: RegExp;
-  /** From a boot to being ready, with installation or crash recovery. Default: 60,000. */
+  /**
+   * From a boot to being ready, with installation or crash recovery. By default a start may last
+   * until it has made no progress for 60 s.
+   */
   readonly startTimeoutMs?: number;
 }
 
@@ -43,6 +46,8 @@ export interface GuestFolders {
 
 /** With `folders`, the program is isolated: each host gives it files and a network of its own. */
 export interface HostedProgram extends NativeProgram {
+  /** `startTimeoutMs` counts from its last progress. Default: true unless that is given. */
+  readonly waitsForProgress?: boolean;
   readonly folders?: GuestFolders | undefined;
   readonly handshake?: NativeFile["handshake"];
 }

@@ -56,6 +56,7 @@ export function nativeFileOf(
     listen,
     ...pingOfProgram(program),
     startMs: startTimeoutMs,
+    waitsForProgress: program.waitsForProgress ?? program.startTimeoutMs === undefined,
     logFile: host.logFile,
   };
 }

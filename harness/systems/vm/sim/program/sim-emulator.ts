@@ -3,13 +3,18 @@
  * random order and division of its input, so no two emulators would continue a checkpoint alike.
  *
  * Its memory holds a journal of what that guest has executed, from which the next emulator rebuilds
- * it. It also overwrites some pages at random, and reads its disk back.
+ * it. It also overwrites some pages at random, and reads its disk back. A request with the word
+ * `REBOOT` or `POWEROFF` shuts it down, with the writes of the other requests still on their way.
  */
 import { deserialize, serialize } from "node:v8";
 import { endOf } from "../../../../../node/checkpoint/client-stream.ts";
 import type { Emulator } from "../../../../../node/checkpoint/feeder.ts";
 import { PAGE_BYTES } from "../../../../../node/checkpoint/memory.ts";
-import type { Checkpoint, SessionAction } from "../../../../../node/checkpoint/pieces.ts";
+import type {
+  Checkpoint,
+  GuestPhase,
+  SessionAction,
+} from "../../../../../node/checkpoint/pieces.ts";
 import type { Replica } from "../../../../../node/checkpoint/replica.ts";
 import { WorkingDisk } from "../../../../../node/checkpoint/working-disk.ts";
 import { WorkingMemory } from "../../../../../node/checkpoint/working-memory.ts";
@@ -36,6 +41,7 @@ const SCRATCH_BYTES = 12 * PAGE_BYTES;
 /** Per mille: the checkpoints that overwrite all of them, and so need several batches. */
 const LARGE = 30;
 const RUN_US = { min: 200, max: 4_000 } as const;
+const REBOOT_US = { min: 1_000, max: 100_000 } as const;
 
 export interface SimEmulatorOptions {
   readonly clock: World["clock"];
@@ -69,7 +75,11 @@ export class SimEmulator implements Emulator {
     this.#disk = new WorkingDisk(shape, stored, () => undefined);
     const blocks = this.#readJournal<readonly BootBlock[]>();
     if (blocks === null) {
-      stored.read(0, shape.blocks, (bytes) => this.#boot(bytes));
+      const boot = (): void => {
+        if (!this.#isStopped) stored.read(0, shape.blocks, (bytes) => this.#boot(bytes));
+      };
+      if (replica.registers.reboots === 0) boot();
+      else this.#reboot(boot);
       return;
     }
     this.#guest = factory.start(blocks);
@@ -95,6 +105,13 @@ export class SimEmulator implements Emulator {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #reboot(boot: () => void): void {
+    const { clock, draws, offer } = this.#options;
+    this.#isBusy = true;
+    offer({ pages: new Map(), disk: [], sessions: [], phase: "starting" });
+    clock.after(draws.between(REBOOT_US.min, REBOOT_US.max), boot);
   }
 
   #boot(volume: Uint8Array): void {
@@ -185,7 +202,12 @@ export class SimEmulator implements Emulator {
       Buffer.alloc(length, draws.below(256)),
     );
     const sessions = actionsOf(result);
-    offer({ pages: this.#memory.cut(), disk: this.#disk.cut(), sessions, isStarting: false });
+    offer({
+      pages: this.#memory.cut(),
+      disk: this.#disk.cut(),
+      sessions,
+      phase: phaseAfterInput(replica),
+    });
     if (draws.chance(100)) this.#readBack();
   }
 
@@ -205,6 +227,12 @@ export class SimEmulator implements Emulator {
       if (!this.#isStopped) check(bytes);
     });
   }
+}
+
+function phaseAfterInput({ registers }: Replica): GuestPhase {
+  const input = Buffer.concat(Array.from(registers.streams.values(), ({ bytes }) => bytes));
+  if (input.includes("\r\nPOWEROFF\r\n")) return "off";
+  return input.includes("\r\nREBOOT\r\n") ? "rebooting" : "serving";
 }
 
 function actionsOf({ receives, outputs, ended }: MachineResult): readonly SessionAction[] {

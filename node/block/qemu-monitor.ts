@@ -2,10 +2,24 @@
 import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 
+/** What a VM's operating system has asked for. Under `-no-reboot`, QEMU exits for either. */
+export type Shutdown = "rebooting" | "off";
+
+const SHUTDOWNS: Readonly<Record<string, Shutdown>> = {
+  "guest-reset": "rebooting",
+  "guest-shutdown": "off",
+};
+
+/** QEMU reports no event before the handshake, so these also stop the guest until `cont`. */
+export function monitorFlags(fd: number): readonly string[] {
+  return ["-chardev", `socket,id=qmp,fd=${fd}`, "-qmp", "chardev:qmp", "-S"];
+}
+
 interface Message {
   readonly return?: Readonly<Record<string, unknown>>;
   readonly error?: { readonly desc: string };
   readonly event?: string;
+  readonly data?: { readonly reason?: string };
   readonly timestamp?: { readonly seconds: number; readonly microseconds: number };
 }
 
@@ -13,11 +27,13 @@ export class Monitor {
   /** When the guest's clock last stopped and resumed, in milliseconds since 1970. */
   stoppedAt = 0;
   resumedAt = 0;
+  shutdown: Shutdown | undefined;
   readonly #socket: Duplex;
   readonly #waiting: ((reply: Message) => void)[] = [];
 
   constructor(socket: Duplex) {
     this.#socket = socket;
+    socket.on("error", () => undefined);
     createInterface({ input: socket })
       .on("line", (line) => this.#take(line))
       .on("error", () => undefined);
@@ -47,6 +63,7 @@ export class Monitor {
       timestamp === undefined ? 0 : timestamp.seconds * 1_000 + timestamp.microseconds / 1_000;
     if (event === "STOP") this.stoppedAt = at;
     if (event === "RESUME") this.resumedAt = at;
+    if (event === "SHUTDOWN") this.shutdown = SHUTDOWNS[message.data?.reason ?? ""];
     if ("return" in message || "error" in message) this.#waiting.shift()?.(message);
   }
 }
