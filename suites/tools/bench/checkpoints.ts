@@ -65,7 +65,7 @@ function median(trials: readonly Trial[], figure: Exclude<keyof Trial, "hasPasse
   return summarize(trials.map((trial) => trial[figure])).p50 ?? Number.NaN;
 }
 
-function ratioRow(what: string, ms: number, againstMs: number, limit?: number): Row {
+export function ratioRow(what: string, ms: number, againstMs: number, limit?: number): Row {
   const ratio = ms / againstMs;
   const found = `${ratio.toFixed(2)} × (${ms.toFixed(1)} and ${againstMs.toFixed(1)} ms)`;
   return fact(

@@ -22,6 +22,7 @@ import { pageSize, startTime } from "./first-page.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
 import { history } from "./history.ts";
+import { images } from "./images.ts";
 import { isolation } from "./isolation.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
@@ -83,6 +84,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   isolation: { title: "A program with its own files and network, `local`", measure: isolation },
   checkpoints: { title: "Redis in a VM image at Level 3, emulated, `local`", measure: checkpoints },
+  images: { title: "The start and the uploads of a VM image, emulated, `local`", measure: images },
   "native-size": {
     title: "PostgreSQL by size of the data, `local`",
     measure: nativeSizes,
