@@ -203,7 +203,7 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const program = [...as, ...plan.command];
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
   const offerFlush = `mkfifo ${FLUSH_PIPE}
-    while read -r line <${FLUSH_PIPE}; do ${sync(installed)}; echo flushed >&4; done &`;
+    while read -r _ <${FLUSH_PIPE}; do ${sync(installed)}; echo flushed >&4; done &`;
   if (plan.isContainer === true) return containerScript(plan, offerFlush);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
     ${isolation === undefined ? "" : `[ -e ${installed} ] || echo installing >&4`}

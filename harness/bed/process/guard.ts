@@ -12,6 +12,7 @@
  * between fork and prctl.
  */
 const SCRIPT = `exec 3<&0
+# shellcheck disable=SC2034
 (while read -r word; do :; done <&3
 kill -0 "$$" 2>/dev/null || exit 0
 [ -z "$0" ] || rm -rf -- "$0"

@@ -15,7 +15,7 @@ import type { Micros } from "../../record/types.ts";
  * lock that a dead one holds. Orphans are found by descriptor 9, which they inherit. The working
  * directory becomes empty with the first process, so a reused pid is safe.
  */
-const SWEEP_AT_EOF = `cd "/proc/$0"
+const SWEEP_AT_EOF = `cd "/proc/$0" || :
 pipe=$(readlink /proc/$$/fd/0)
 stop() {
   kill -s STOP "$1" || return
@@ -26,8 +26,9 @@ stop() {
     for child in $children; do stop "$child"; done
   done
 }
-while read -r word; do :; done
+while read -r _; do :; done
 [ -e status ] && all="-$0" && stop "$0"
+# shellcheck disable=SC2010
 for pid in $(ls -l /proc/[0-9]*/fd/9 | grep -F -- "-> \${pipe:?}" | cut -d/ -f3); do stop "$pid"; done
 kill -s KILL -- $all`;
 
@@ -43,7 +44,7 @@ exec "$@" </dev/null`;
  * Kills a paused node's processes at EOF. `standStill`, which pauses the node, has a watcher that
  * kills only the first process, possibly before `SWEEP_AT_EOF` has listed its children.
  */
-const KILL_AT_EOF = 'while read -r word; do :; done; kill -s KILL "$@"';
+const KILL_AT_EOF = 'while read -r _; do :; done; kill -s KILL "$@"';
 
 /** A process and its descendants. Each is visited before its children are listed. */
 export function treeOf(pid: number, visit?: (pid: number) => void): readonly number[] {

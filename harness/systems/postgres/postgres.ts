@@ -94,7 +94,7 @@ export const postgres: Adapter = {
 };
 
 /** Creates the data folder inside the node's own process, so that faults can hit that too. */
-function scriptOf(node: AdapterNode, primary: AdapterNode, hasDevice: boolean): string {
+export function scriptOf(node: AdapterNode, primary: AdapterNode, hasDevice: boolean): string {
   const create =
     node === primary
       ? `initdb -D new -U ${USER} --auth=password --pwfile=password --no-sync`
@@ -112,7 +112,7 @@ function scriptOf(node: AdapterNode, primary: AdapterNode, hasDevice: boolean): 
   ];
   // Without a device of its own, this would sync the machine's file system for no benefit.
   const sync = hasDevice ? "sync -f .; sync ." : ":";
-  return `export PGPASSWORD="$(cat password)"
+  return `PGPASSWORD=$(cat password); export PGPASSWORD
     if [ ! -d data ]; then rm -rf new; ${create}; ${sync}; mv new data; ${sync}; fi
     exec postgres -D data ${settings.map((setting) => `-c ${setting}`).join(" ")}`;
 }

@@ -25,7 +25,7 @@ export const FILE_IN_VOLUME = "file";
 const STATUS = { otherSource: 10, tooLarge: 11, notStarted: 125 };
 /** The engine's machine may have other files at the same path, so device and inode must match. */
 const SCRIPT = `[ -z "$INODE" ] || [ "$(find /from -maxdepth 0 -printf %D:%i)" = "$INODE" ] || exit ${STATUS.otherSource}
-set -- $(du -sm /from); [ "$1" -le "$LIMIT" ] || exit ${STATUS.tooLarge}
+[ "$(du -sm /from | { read -r size _; echo "$size"; })" -le "$LIMIT" ] || exit ${STATUS.tooLarge}
 cp -aT /from "$TO"`;
 
 /** Docker reads the fields as CSV. */

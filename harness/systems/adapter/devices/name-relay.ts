@@ -19,10 +19,12 @@ const SET_UP = `
   my ($open, $openat, $rename, $renameat, $renameat2) = (${SYSTEM_CALLS});
   my ($volume, $count, @replaced) = (shift, 0);
   open(my $log, ">>", shift) or die "name relay: $!\\n";
-  my @calls = (@syncs, $rename, $renameat, $renameat2);
-  my @tests = ((map { (0x15, @calls + 6 - $_, 0, $calls[$_]) } 0 .. $#calls),
-    0x15, 0, 2, $open, 0x20, 0, 0, 24, 5, 0, 0, 2,
-    0x15, 0, 2, $openat, 0x20, 0, 0, 32, 0x45, 1, 0, 0x40);
+  my ($O_CREAT, $AT_FDCWD, $RENAME_EXCHANGE) = (0x40, -100, 2);
+  my @hold_creation = (if_any_bit($O_CREAT, hold_call()), pass_call());
+  my @tests = (
+    (map { if_equal($_, hold_call()) } @syncs, $rename, $renameat, $renameat2),
+    if_equal($open, load_argument(1), @hold_creation),
+    if_equal($openat, load_argument(2), @hold_creation));
   sub record { syswrite($log, join("", map { "$_\\0" } $_[0], time, @_[1 .. 4])) }
   sub inside { index("$_[0]/", "$volume/") ? undef : substr($_[0], length $volume) }
   sub place {
@@ -30,22 +32,22 @@ const SET_UP = `
     open(my $memory, "<", "/proc/$pid/mem") or return undef;
     sysseek($memory, $address, 0) && sysread($memory, my $text, 4096) or return undef;
     my ($folder, $name) = $text =~ m{^([^\\0]*/)?([^/\\0]+)\\0} or return undef;
-    my $base = $folder =~ m{^/} ? "root" : $fd == -100 ? "cwd" : "fd/$fd";
+    my $base = $folder =~ m{^/} ? "root" : $fd == $AT_FDCWD ? "cwd" : "fd/$fd";
     chdir("/proc/$pid/$base/$folder") ? inside(readlink("/proc/self/cwd") . "/$name") : undef;
   }
   sub settle { @replaced = grep { !$_[0]->() || !unlink "$volume$_->[0]" } @replaced }`;
 
 const SERVE = `
   if ($call == $open || $call == $openat) {
-    my $path = place($pid, $call == $open ? (-100, $args[0]) : @args[0, 1]);
+    my $path = place($pid, $call == $open ? ($AT_FDCWD, $args[0]) : @args[0, 1]);
     record("create", $path) if $path && !lstat "$volume$path";
   } elsif ($call == $sync || $call == $syncfs) {
     record("sync");
   } elsif (grep { $_ == $call } @syncs) {
     my $folder = -d "/proc/$pid/fd/$fd" && inside(readlink "/proc/$pid/fd/$fd");
     record("folder", $folder), settle(sub { $_->[1] eq $folder }) if $folder;
-  } elsif ($call != $renameat2 || !($args[4] & 2)) {
-    @args = (-100, $args[0], -100, $args[1]) if $call == $rename;
+  } elsif ($call != $renameat2 || !($args[4] & $RENAME_EXCHANGE)) {
+    @args = ($AT_FDCWD, $args[0], $AT_FDCWD, $args[1]) if $call == $rename;
     my ($from, $to) = (place($pid, @args[0, 1]), place($pid, @args[2, 3]));
     my $inode = $from && $to && (lstat "$volume$from")[1];
     if ($inode && -f _) {
