@@ -15,7 +15,7 @@
  * `isUntrusted` from when a fault damages or replaces it until it is resynced.
  */
 
-import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";
+import { BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import { type BlockKey, type Landing, nameOfKey } from "./disk-image.ts";
 import type { BootLedger, GuestVersion, Ledger } from "./ledger.ts";
 import { UNKNOWN_VERSION } from "./ledger.ts";
@@ -227,8 +227,8 @@ export function epochKept(
 }
 
 /**
- * Finds a write on the disk from the same boot as `lost`, but from a later epoch. A block that got
- * the same contents in an earlier epoch does not show that the later write arrived.
+ * Finds a write on the disk from the same boot as `lost`, but from a later epoch. A block that had
+ * the same contents before does not show that the later write arrived. Every block starts as zeros.
  */
 function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVersion | null {
   const boot = ledger.boot(lost.boot);
@@ -236,9 +236,10 @@ function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVer
     const write = boot?.write(number);
     if (write === undefined || write.epoch <= lost.epoch) return null;
     if (versionAt(host, ledger, write.key) !== write.index) continue;
-    const isRepeat = ledger
-      .versionsWith(write.key, write.sum)
-      .some((other) => other.boot === lost.boot && other.epoch <= lost.epoch);
+    const isEarlier = (other: GuestVersion): boolean =>
+      other.boot === lost.boot ? other.epoch <= lost.epoch : other.index < write.index;
+    const isRepeat =
+      write.sum === ZERO_BLOCK_SUM || ledger.versionsWith(write.key, write.sum).some(isEarlier);
     if (!isRepeat) return write;
   }
   return null;
