@@ -15,6 +15,7 @@ import { bootMsOf } from "../vm/guests/registry.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { nativeScenario, randomScenario } from "./random-scenario.ts";
+import { withoutBackOffs } from "../../check/pool/back-offs.ts";
 
 /** Time allowed for reading the disk, booting the bundled guest and reconnecting a client. */
 const BOOT_ALLOWANCE_MS = 250;
@@ -60,13 +61,14 @@ export function restartBoundMs(spec: ClusterSpec): number {
 
 function check(record: SystemRecord): SystemFindings {
   const { spec, events, isSimulated } = record;
-  const { hosts, vms } = poolConfigOf(spec);
+  const { hosts, vms, timeout } = poolConfigOf(spec);
   const largest = Math.max(...vms.map(({ memoryPages }) => memoryPages));
   const vmsPerHost = Math.floor((hosts[0]?.memoryPages ?? 0) / largest);
   const periods = poolPeriods(record, {
     vms: vms.map(({ vm }) => vm),
     spareHosts: hosts.length - Math.ceil(vms.length / vmsPerHost),
   });
+  const required = periods && withoutBackOffs(periods, events, poolTiming(timeout).guestBackOff);
   const boundMs = restartBoundMs(spec);
   const boots = bootsIn(events);
   const native = nativeFindings(record);
@@ -77,8 +79,8 @@ function check(record: SystemRecord): SystemFindings {
       checkOneInstance(events),
       checkFencing(events),
       // A busy machine delays real processes, so only the looser `liveness` applies to them.
-      ...(isSimulated ? [checkRestartBound(periods, boundMs)] : []),
-      checkPoolLiveness(periods ?? [], 2 * boundMs),
+      ...(isSimulated ? [checkRestartBound(required, boundMs)] : []),
+      checkPoolLiveness(required ?? [], 2 * boundMs),
     ],
     unavailableByDesign: poolOutages(periods ?? []),
     figures: {

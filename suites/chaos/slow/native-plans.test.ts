@@ -23,10 +23,11 @@ await t.test("the plans pass at both levels", LONG, async (t) => {
 await t.test("the plans pass in a pool and with a recovery site", LONG, async (t) => {
   const cwd = t.testdir();
   const plans = {
-    "swarm/native --level 1 --seed 2": "restarts in a pool",
+    "swarm/native --level 1 --seed 1135": "the program fails to start in a pool",
     "swarm/native-dr --seed 6": "the program refuses the data of the replaced site",
     "swarm/native-dr --seed 27": "the replaced site's guest runs on its peer's disk",
     "swarm/native-dr --seed 72": "a host with a slow clock reports its first lag",
+    "swarm/native-dr --seed 1090": "a stalled write lands after the replica has erased its block",
   };
   for (const [words, what] of Object.entries(plans)) {
     const { status, out } = await commandHere(cwd, "run", ...words.split(" "));

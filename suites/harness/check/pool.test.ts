@@ -15,6 +15,7 @@ import {
 import { type PoolPeriod, poolPeriods } from "../../../harness/check/pool/periods.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
+import { withoutBackOffs } from "../../../harness/check/pool/back-offs.ts";
 
 const event = (ms: number, source: string, what: EventName, fields: object = {}): RunEvent =>
   asRunEvent({ at: ms * 1_000, source, what, ...fields });
@@ -107,4 +108,14 @@ await t.test("an outage that Level 1 does not cover is reported with its cause",
     { durationMs: 2_800, why: /slow or flapping link .*; 2 stalls of up to 2400 ms/ },
   ]);
   t.same(outages(...fault("kill-host", "a", 100, 4_000)), []);
+});
+
+await t.test("restart-bound: a failed start adds its back-off, and no more", async (t) => {
+  const periods = periodsWith(...fault("kill-host", "a", 100, 2_950));
+  const verdict = (...failedAt: number[]): string => {
+    const failures = failedAt.map((ms) => event(ms, "host b", "guest-not-started"));
+    return checkRestartBound(withoutBackOffs(periods, failures, 400), 1_000).verdict;
+  };
+  t.same([verdict(), verdict(500), verdict(500, 950)], ["fail", "fail", "pass"]);
+  t.equal(verdict(1_200, 1_650), "fail", "the first attempt was late");
 });

@@ -1,0 +1,31 @@
+/**
+ * The time for which a pool's host must leave a VM alone after its program did not start there (rule
+ * HA11). That time is downtime, but the program causes it, so the pool's own limits leave it out.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { RunEvent } from "../../record/types.ts";
+import type { PoolPeriod, Span } from "./periods.ts";
+
+/** @param firstMs the back-off after a host's first failure; it doubles with each further one */
+export function withoutBackOffs(
+  periods: readonly PoolPeriod[],
+  events: readonly RunEvent[],
+  firstMs: number,
+): readonly PoolPeriod[] {
+  const nextMs = new Map<string, number>();
+  const backOffs = eventsNamed(events, "guest-not-started").map(({ at, source }): Span => {
+    const waitMs = nextMs.get(source) ?? firstMs;
+    nextMs.set(source, 2 * waitMs);
+    return { from: at, to: at + 1_000 * waitMs };
+  });
+  return periods.map((period) => ({ ...period, gaps: backOffs.reduce(without, period.gaps) }));
+}
+
+function without(gaps: readonly Span[], cut: Span): readonly Span[] {
+  return gaps
+    .flatMap(({ from, to }) => [
+      { from, to: Math.min(to, cut.from) },
+      { from: Math.max(from, cut.to), to },
+    ])
+    .filter(({ from, to }) => from < to);
+}
