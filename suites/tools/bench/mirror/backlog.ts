@@ -9,27 +9,13 @@ import type { Bench } from "../bench.ts";
 import { RELEASED, releasedRoot } from "../released-build.ts";
 import { figure, type Row } from "../row.ts";
 import { withRecords } from "../scenario-batch.ts";
+import { WRITER_GUEST } from "../../../support/writer-guest.ts";
 
 const CATCH_UP_MB = 200;
 const THIN_WAN_KBPS = 1_000;
 const BACKLOG_SECONDS = 10;
 const COMMIT_EVERY_MS = 20;
 const WAN = { on: "dr", channels: ["wan"] as ["wan"] };
-
-/** `/<n>` durably writes n MB of new data, and `/0` one block. */
-const SERVER = `const { randomBytes } = require("node:crypto");
-const fs = require("node:fs");
-require("node:http").createServer((request, response) => {
-  const megabytes = Number(request.url.slice(1));
-  const file = fs.openSync("file" + megabytes, fs.constants.O_WRONLY | fs.constants.O_CREAT);
-  fs.writeSync(file, randomBytes(4096));
-  for (let done = 0; done < megabytes; done += 1) fs.writeSync(file, randomBytes(1e6));
-  fs.fdatasyncSync(file);
-  fs.closeSync(file);
-  response.setHeader("connection", "close").end();
-}).listen(Number(process.argv[2]), process.argv[1]);`;
-const GUEST = `export default { name: "writer", port: 8080, connect() {},
-  command: ({ address, port }) => [process.execPath, "-e", ${JSON.stringify(SERVER)}, address, String(port)] };`;
 
 async function withSites<Value>(
   root: string,
@@ -39,7 +25,7 @@ async function withSites<Value>(
   const api = (await import(url)) as { startCluster: typeof startCluster };
   return withRecords(async (out) => {
     const guest = join(out, "writer.mjs");
-    writeFileSync(guest, GUEST);
+    writeFileSync(guest, WRITER_GUEST);
     const cluster = await api.startCluster({
       guest,
       out,
@@ -47,7 +33,11 @@ async function withSites<Value>(
       dr: "80ms",
       failureTimeout: "3s",
     });
-    return use(cluster).finally(() => cluster.close());
+    try {
+      return await use(cluster);
+    } finally {
+      await cluster.close();
+    }
   });
 }
 
