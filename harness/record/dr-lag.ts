@@ -56,7 +56,7 @@ export class LagTracker {
       return this.#endWriter(process === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${process}`, at);
     }
     if (!isEvent(event, "dr-role")) return null;
-    const { site, role, epoch, isForced, parentEpoch = 0 } = event;
+    const { site, role, epoch, isForced, parentEpoch } = event;
     const isPromotion = role === "active" && epoch > (this.#siteEpochs.get(site) ?? epoch);
     this.#siteEpochs.set(site, epoch);
     if (role === "replica") {

@@ -82,7 +82,7 @@ export function outlineOf(
     ...settings.expose.flatMap(tcpPortsIn),
   ];
   const ports = [...new Set([...own, ...image.ExposedPorts.flatMap(tcpPortsIn)])];
-  const servers = [...PROTOCOLS.values()].filter(({ monitor }) => monitor === undefined);
+  const servers = [...PROTOCOLS.values()].filter((server) => server.monitor === undefined);
   const protocol = servers.find(({ port }) => ports.includes(port)) ?? PROTOCOLS.get(guessed ?? "");
   if (protocol === undefined)
     return { client: ports.length === 0 ? "" : `tcp://vm:${ports[0]}`, ports };
