@@ -136,7 +136,7 @@ export type { ClusterOptions } from "./run/suite/options.ts";
 
 /**
  * Starts a cluster and resolves once it is redundant and serving.
- * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
+ * @throws HarnessError (docs/guides/troubleshooting.md), after stopping everything it started
  */
 export function startCluster<Fault extends string = never>(
   options?: ClusterOptions<Fault> & { readonly system?: "pair" },

@@ -1,4 +1,4 @@
-/** The gates: limits on a run's figures (docs/reference/gates.md). */
+/** The gates: limits on a run's figures (docs/reference/results.md). */
 
 export const GATE_NAMES = [
   "maxDowntimeMs",

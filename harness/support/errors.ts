@@ -1,8 +1,8 @@
-/** Failures of the harness itself. `npm run docs` renders them into docs/reference/errors.md. */
+/** Failures of the harness itself. `npm run docs` lists them in docs/guides/troubleshooting.md. */
 export const HARNESS_ERRORS = {
   NO_CLUSTER_NUMBER: {
     meaning: "no loopback addresses or ports are free, or the run needs another operating system",
-    todo: "stop other runs, or see [what runs where](../guides/install.md#macos-and-windows)",
+    todo: "stop other runs, or see [what runs where](install.md#macos-and-windows)",
   },
   PORT_TAKEN: {
     meaning: "another program is using a port that the cluster needs",
@@ -25,7 +25,7 @@ export const HARNESS_ERRORS = {
     todo: "read its log; its exit status is in the message",
   },
   GUEST_NOT_STARTED: {
-    meaning: "the program of a [native guest](../guides/guests.md) exited or did not become ready",
+    meaning: "the program of a [native guest](guests.md) exited or did not become ready",
     todo: "read `<host>.guest.log` in the run folder",
   },
   CONTROL_LOST: {
@@ -46,14 +46,14 @@ export const HARNESS_ERRORS = {
   },
   BAD_SCENARIO: {
     meaning: "a scenario or plan is invalid (exit status 4 if found before the run)",
-    todo: "compare it with [scenarios.md](scenarios.md)",
+    todo: "compare it with [scenarios.md](../reference/scenarios.md)",
   },
   BAD_REQUESTS: {
     meaning: "the requests of a `.http` file failed their proof before any fault (exit status 4)",
-    todo: "compare the exchange in the message with [http-files.md](http-files.md)",
+    todo: "compare the exchange in the message with [http-files.md](../reference/http-files.md)",
   },
   BAD_RECORD: {
-    meaning: "a history or run file does not match the [record format](record.md)",
+    meaning: "a history or run file does not match the [record format](../reference/record.md)",
     todo: "check the file and line named in the message",
   },
   BAD_DISK: {
@@ -91,7 +91,7 @@ export const HARNESS_ERRORS = {
   },
   SITE_FAILED: {
     meaning: "a site of `--ssh` cannot be used, or was lost during the run",
-    todo: "follow the hint; `faultline doctor --ssh` checks [the sites](../guides/two-sites.md)",
+    todo: "follow the hint; `faultline doctor --ssh` checks [the sites](two-sites.md)",
   },
   NO_QUEUE: {
     meaning:
@@ -112,7 +112,7 @@ export const HARNESS_ERRORS = {
   },
   ADAPTER_FAILED: {
     meaning: "an adapter threw an error or returned an invalid value",
-    todo: "compare it with the [adapter guide](../guides/adapters.md)",
+    todo: "compare it with the [adapter guide](adapters.md)",
   },
   NOT_BUILT: {
     meaning: "a built file is missing",

@@ -11,7 +11,6 @@ import { COLOURS, verdictWord } from "./verdict.ts";
 const INDENT = "  ";
 const LABEL_WIDTH = 15;
 const FAULTS_IN_BRIEF = 2;
-const UNKNOWN_PAGE = "see docs/reference/unknown.md";
 const TROUBLESHOOTING = "see docs/guides/troubleshooting.md";
 
 type Lines = readonly string[];
@@ -51,8 +50,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
 function nextRow({ verdict }: VerdictDocument, { folder }: Brief, screen: Screen): Lines {
   if (verdict === "fail")
     return commandRow("next", `${FAULTLINE} report ${quoted(folder)}`, screen);
-  const page = verdict === "unknown" ? UNKNOWN_PAGE : TROUBLESHOOTING;
-  const value = verdict === "pass" ? "--verbose shows every check and figure" : page;
+  const value = verdict === "pass" ? "--verbose shows every check and figure" : TROUBLESHOOTING;
   return rows([{ label: verdict === "pass" ? "more" : "next", value }], screen);
 }
 

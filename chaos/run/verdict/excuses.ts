@@ -1,6 +1,6 @@
 /**
  * The one rule for what a disturbance of the test may excuse. An excused failure becomes `unknown`,
- * never a pass. No disturbance excuses wrong data. See docs/reference/unknown.md.
+ * never a pass. No disturbance excuses wrong data. See docs/guides/troubleshooting.md.
  */
 
 import type { Gap } from "../../../harness/check/recovery/gaps.ts";

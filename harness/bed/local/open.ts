@@ -31,7 +31,7 @@ export interface LocalSetup extends BedSetup {
 
 /**
  * Finds the proxy and reserves the addresses. Nothing runs until `bringUp`.
- * @throws HarnessError (docs/reference/errors.md), or the signal's reason
+ * @throws HarnessError (docs/guides/troubleshooting.md), or the signal's reason
  */
 export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
   const { runDir, env, signal, ping, greetings, onProgress = () => undefined } = setup;

@@ -23,7 +23,7 @@ import { SiteProcesses } from "./site-processes.ts";
 import { SiteWatch } from "./site-watch.ts";
 import { labelOf, readSites } from "./sites.ts";
 
-/** @throws HarnessError (docs/reference/errors.md), or the signal's reason */
+/** @throws HarnessError (docs/guides/troubleshooting.md), or the signal's reason */
 export async function openSshBed(setup: BedSetup): Promise<RealBed> {
   const { remote, members, runDir, env, signal, onProgress = () => undefined } = setup;
   if (remote === undefined) {

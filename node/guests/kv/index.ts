@@ -1,6 +1,6 @@
 /**
  * A key-value store with the Redis protocol and a write-ahead log on volume 0; see
- * docs/reference/built-in-guests.md. This file exports the guest ABI.
+ * docs/reference/guests.md. This file exports the guest ABI.
  */
 import { reset } from "../abi";
 import { payDebt } from "./checkpoint";

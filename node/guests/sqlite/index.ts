@@ -1,5 +1,5 @@
 /**
- * SQLite behind the Redis protocol: see docs/reference/built-in-guests.md. .config/link-sqlite.mjs
+ * SQLite behind the Redis protocol: see docs/reference/guests.md. .config/link-sqlite.mjs
  * links this code with SQLite's own WebAssembly build. Here are the exports of the guest ABI.
  */
 import { close, now, reset, set_timer } from "../abi";

@@ -56,8 +56,8 @@ export interface StoreOwner {
 /**
  * Opens the store, or creates a new instance that grants nothing until a pair registers.
  *
- * @throws EndProcess badFile, with a code from docs/reference/errors.md, if the store is corrupt or
- *   has another owner. The file is left untouched and the process grants nothing.
+ * @throws EndProcess badFile, with a code from docs/guides/troubleshooting.md, if the store is
+ *   corrupt or has another owner. The file is left untouched and the process grants nothing.
  * @throws EndProcess diskFailed if the store cannot be created
  */
 export function openQuorumStore(file: string, owner: StoreOwner) {

@@ -46,7 +46,7 @@ steps: [{ atMs: 300, fault: kill-host, on: active }]`;
 /** A project with the guide's `my-app.mjs`, and the scenario `kill.yaml`. */
 function project(t: Test): string {
   const cwd = userProject(t);
-  const guide = readFileSync(join(packageRoot(), "docs/guides/protect-a-program.md"), "utf8");
+  const guide = readFileSync(join(packageRoot(), "docs/guides/guests.md"), "utf8");
   writeFileSync(join(cwd, "my-app.mjs"), /\/\/ my-app\.mjs\n(.*?)```/s.exec(guide)?.[1] ?? "");
   writeFileSync(join(cwd, "server.mjs"), SERVER);
   writeFileSync(join(cwd, "kill.yaml"), KILL);

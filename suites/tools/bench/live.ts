@@ -153,17 +153,17 @@ async function growth(bench: Bench, cluster: Live): Promise<readonly Row[]> {
     residents.push(sum(pids.map(residentMiBOf)));
     descriptors.push(sum(pids.map((pid) => readdirSync(`/proc/${pid}/fd`).length)));
     files.push(largestLogMiB(runDir));
-    bench.say(`live: day ${day}`);
+    bench.say(`live: round ${day}`);
   }
   return [
-    levelsOff("Heap of `up` by day, MiB", heaps, 1),
-    levelsOff("Memory of all processes by day, MiB", residents, 0),
-    levelsOff("Open files by day", descriptors, 0),
+    levelsOff("Heap of `up` by round, MiB", heaps, 1),
+    levelsOff("Memory of all processes by round, MiB", residents, 0),
+    levelsOff("Open files by round", descriptors, 0),
     fact(
-      "Largest log with its older part by day, MiB",
+      "Largest log with its older part by round, MiB",
       files.map((size) => size.toFixed(1)).join(", "),
       {
-        target: `shrinks on some day, and stays under ${LOG_MIB_MAX}`,
+        target: `shrinks in some round, and stays under ${LOG_MIB_MAX}`,
         isMet:
           Math.max(...files) < LOG_MIB_MAX &&
           files.some((size, day) => size < (files[day - 1] ?? 0)),

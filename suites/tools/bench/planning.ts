@@ -8,7 +8,7 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import { iostatReport } from "../../support/iostat.ts";
 import type { Bench } from "./bench.ts";
-import { RELEASED, releasedRoot } from "./released-build.ts";
+import { releasedRoot } from "./released-build.ts";
 import { fact, type Row, within } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
@@ -76,12 +76,6 @@ const SIMULATED_QUESTIONS = [
   ["--level", "2", "--rtt", "60ms", "--rate", "30", "--objective", "write p90 < 80ms"],
   ["--level", "2", "--rtt", "5ms", "--rate", "50", "--request", "3 writes, 5 reads"],
 ] as const;
-export const QUESTION_TIME_COLUMNS = [
-  "Question",
-  "Seconds",
-  `Against ${RELEASED}`,
-  "Peak memory, MB",
-];
 
 /** The two releases take turns, and the faster of two runs counts. */
 export function questionTime(bench: Bench): Promise<readonly Row[]> {
@@ -96,9 +90,9 @@ export function questionTime(bench: Bench): Promise<readonly Row[]> {
       const seconds = Math.min(first.seconds, last.seconds);
       const ratio = seconds / Math.min(...released.map((run) => run.seconds));
       const peakMB = Math.max(first.peakMB, last.peakMB);
-      const cells = [seconds.toFixed(1), `${ratio.toFixed(2)} ×`, peakMB.toFixed(0)];
+      const found = `${seconds.toFixed(1)} s; ${ratio.toFixed(2)} ×; ${peakMB.toFixed(0)} MB`;
       const aim = { target: "≤ 1 ×; ≤ 500 MB", isMet: ratio <= 1 && peakMB <= 500 };
-      rows.push({ ...fact(`\`${question.map(quoted).join(" ")}\``, cells.join("; "), aim), cells });
+      rows.push(fact(`\`${question.map(quoted).join(" ")}\``, found, aim));
     }
     return rows;
   });

@@ -7,7 +7,6 @@ import { CAPACITY_COLUMNS } from "./accuracy/capacity.ts";
 import { PREDICTION_COLUMNS } from "./accuracy/prediction.ts";
 import { HEADLINE_COLUMNS } from "./headline.ts";
 import { LIMITS_COLUMNS } from "./limits.ts";
-import { QUESTION_TIME_COLUMNS } from "./planning.ts";
 import type { Selection } from "./report.ts";
 
 /** The downtime of the active host's failure is left to `headline`, so that it appears once. */
@@ -30,7 +29,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
     rows: /^\d+ ms, /,
     columns: ["Question", "Rate × round trip", ...PREDICTION_COLUMNS],
   },
-  "question-time": { rows: /^`/, columns: QUESTION_TIME_COLUMNS },
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope/ },
@@ -39,10 +37,10 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
     rows: /^(pgbench|…|Layer|Control)/,
     columns: ["Measurement", "Median (range)"],
   },
-  "mirror-volume": { rows: /^(?!.* against )/ },
+  "mirror-volume": { rows: /^(Bulk write|Uncached read|Commit) of (?!.* against )/ },
   "recovery-site": { rows: /./ },
   "native-stalls": { rows: /longest stall/ },
   checkpoints: { rows: /^(?!Runs)/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
-  live: { rows: /^Idle CPU|by day/ },
+  live: { rows: /by round/ },
 };

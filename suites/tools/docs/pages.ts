@@ -14,11 +14,11 @@ import { code, table, withGenerated } from "./markdown.ts";
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
     "README.md": readmeFigures(),
-    "docs/guides/guests.md": guestTable(),
+    "docs/reference/guests.md": guestTable(),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
     "docs/reference/cli.md": await cliReference(),
-    "docs/reference/errors.md": errorTable(),
+    "docs/guides/troubleshooting.md": errorTable(),
     "docs/reference/faults.md": faultReference(),
   };
   return new Map(
@@ -36,11 +36,11 @@ function errorTable(): string {
   );
 }
 
-/** The downtime, and what the protection costs in throughput. */
+/** The medians of the headline table. Their spread and origin stay on the page of measurements. */
 function readmeFigures(): string {
-  const tableOf = (name: string): string => readSection(name).replace(/^## .*\n+/, "");
-  const cost = tableOf("mirror-price")
-    .replace("| Measurement |", "| The price: PostgreSQL's throughput on the mirror |")
-    .replaceAll(/^\| (Layer|Control|.*nbdkit).*\n/gm, "");
-  return `${tableOf("headline")}\n\n${cost}`;
+  return readSection("headline")
+    .split("\n")
+    .filter((line) => line.startsWith("|"))
+    .map((row) => row.replaceAll(/ \(p95 .*?\)/g, ""))
+    .join("\n");
 }

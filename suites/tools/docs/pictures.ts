@@ -1,7 +1,7 @@
 /**
  * Redraws the pictures in docs/images. The report is the page of `npm start`. Each other comes from
- * the command that precedes it in the README. Only the distance chart is simulated, so the rest need
- * an idle machine.
+ * the command that precedes it in the README or its guide. Only the distance chart is simulated, so
+ * the rest need an idle machine.
  *
  * Usage: npm run pictures [-- report limits console services] [--stored <folder>]
  *
@@ -32,11 +32,11 @@ const { values, positionals } = parseArgs({
 });
 
 /** The arguments of the last `faultline` command before the picture, as a shell would read them. */
-function argumentsFor(file: string): string {
-  const readme = readFileSync("README.md", "utf8");
-  const place = readme.indexOf(`(${IMAGES}/${file})`);
-  const found = [...readme.slice(0, Math.max(0, place)).matchAll(/^faultline (.*)$/gm)].at(-1);
-  if (found?.[1] === undefined) throw new Error(`the README has no command before ${file}`);
+function argumentsFor(file: string, page = "README.md"): string {
+  const text = readFileSync(page, "utf8");
+  const place = text.indexOf(`images/${file})`);
+  const found = [...text.slice(0, Math.max(0, place)).matchAll(/^faultline (.*)$/gm)].at(-1);
+  if (found?.[1] === undefined) throw new Error(`${page} has no command before ${file}`);
   return found[1];
 }
 
@@ -80,7 +80,7 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
   async services(cwd, browser) {
     if (values.stored === undefined) {
       cpSync(APPLICATION, cwd, { recursive: true });
-      await run(cwd, argumentsFor("services.png"));
+      await run(cwd, argumentsFor("services.png", "docs/guides/your-application.md"));
     } else {
       await run(cwd, "report", resolve(values.stored));
     }

@@ -1,4 +1,4 @@
-/** The README's first screen works as written: its failover prints those lines, its suite passes. */
+/** The README works as written: the runs of `npm start` print its table, and its suite passes. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -19,12 +19,13 @@ function firstBlock(language: string): string {
 /** A change to the protocol may shift the figures, so only the words are compared. */
 const shape = (text: string): string => text.replaceAll(/\d[\d.,]*/g, "N").replaceAll(/\s+/g, " ");
 
-await t.test("the failover prints what the README shows", async (t) => {
+await t.test("the runs of npm start, when simulated, print what the README shows", async (t) => {
   const [prompt = "", ...lines] = firstBlock("console").split("\n");
-  const command = prompt.replace("$ faultline ", "");
+  t.equal(prompt, "$ npm start");
+  const command = "run smoke --reporter html:.faultline/report.html --bed sim --jobs 1";
   const { stdout } = await withRecords((cwd) => faultline(command, cwd).ended);
   const excerpts = lines.join("\n").split("...");
-  t.match(excerpts.join(), /downtime.*divergence/s);
+  t.match(excerpts.join(), /downtime.*diverged.*level2.*level3/s);
   for (const excerpt of excerpts) t.ok(shape(stdout).includes(shape(excerpt).trim()), excerpt);
 });
 

@@ -18,7 +18,7 @@ import { type RealPairRig, realRigOf } from "./real-rig.ts";
 
 export type LocalOptions = RealOptions & Pick<StartContext, "hostCommand">;
 
-/** @throws HarnessError (docs/reference/errors.md), after stopping everything it started */
+/** @throws HarnessError (docs/guides/troubleshooting.md), after stopping everything it started */
 export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promise<RealPairRig> {
   const { hostCommand: host } = given;
   const options =

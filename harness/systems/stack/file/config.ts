@@ -15,7 +15,7 @@ import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import { problemsOf } from "../../../support/user-module.ts";
 
-const GUIDE = "See docs/guides/your-compose-file.md.";
+const GUIDE = "See docs/reference/compose-files.md.";
 const WITHIN_MS = 60_000;
 const IMAGE_WITHIN_MS = 5_000;
 

@@ -54,7 +54,7 @@ const READY_BLOCKS_MAX = 1_000_000;
 
 /**
  * Resolves when all nodes are ready and attached. On failure it stops everything it started.
- * @throws HarnessError (docs/reference/errors.md), or the signal's reason
+ * @throws HarnessError (docs/guides/troubleshooting.md), or the signal's reason
  */
 export async function startNodes(
   bedName: RealBedName,

@@ -119,6 +119,6 @@ function refuseUnfit({ path, bytes }: Image, { options = {}, volumeBlocks }: Clu
     const value = Number(options[name] ?? min);
     if (Number.isInteger(value) && value >= min && value <= max) continue;
     const message = `the option ${name} must be a whole number from ${min} to ${max}, got ${value}`;
-    throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/guides/protect-a-vm.md." });
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/reference/guests.md." });
   }
 }

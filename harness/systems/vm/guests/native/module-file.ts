@@ -56,7 +56,7 @@ export async function loadNativeGuest(
   path: string,
   taken: readonly string[],
 ): Promise<ProgramGuest> {
-  const kind = { noun: "guest", schema, guide: "docs/guides/protect-a-program.md" };
+  const kind = { noun: "guest", schema, guide: "docs/reference/guests.md" };
   const guest = await importUserModule<GuestFile>(path, kind);
   const { name = nameOf(path, taken), data, command, install, client: _url, ...members } = guest;
   if (taken.includes(name))
