@@ -40,7 +40,10 @@ export class DiskStalls {
       // A frozen host serves no disk and reports nothing, but its guest answers until this event.
       if (isEvent(event, "unfollowed") && event.why === "silent") {
         const from = event.at - LAN_SILENCE_US;
-        stalls.push({ from, to: event.at + IN_TRANSIT_US, isCompleted: false, switchName: name });
+        const to = event.at + IN_TRANSIT_US;
+        // A cut link stops the pings too, and they give its time more exactly.
+        const ifAnsweredAfter = from + LAN_SILENCE_US / 2;
+        stalls.push({ from, to, isCompleted: false, ifAnsweredAfter, switchName: name });
       }
       if (!isEvent(event, "guest-disk-wait") || isReplaced(name)) continue;
       const from = event.at - event.waitedUs;

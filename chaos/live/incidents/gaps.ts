@@ -27,6 +27,8 @@ export interface Stall {
   readonly to: Micros;
   /** The disk replied at `to`. */
   readonly isCompleted: boolean;
+  /** If set, it is a stall only if a ping was answered between this time and `to`. */
+  readonly ifAnsweredAfter?: Micros;
 }
 
 export interface GapTally {
@@ -105,12 +107,12 @@ export class SiteGaps {
    * Joins the gaps on both sides of each reply during the stall. Where the pings were on time, the
    * stall's own start and end are the more exact ones.
    */
-  stalled({ from, to, isCompleted }: Stall): void {
+  stalled({ from, to, isCompleted, ifAnsweredAfter = -Infinity }: Stall): void {
     const gaps = [...this.#ended, this.#waiting];
     const touched = gaps.filter((gap) => gap.to > from && gap.from <= to);
     const [first] = touched;
     const last = touched.at(-1);
-    if (first === undefined || last === undefined) return;
+    if (first === undefined || last === undefined || last.from < ifAnsweredAfter) return;
     if (last !== first) this.#hidden = last;
     const hidden = this.#hidden;
     if (hidden === undefined || hidden.from <= from) return;
