@@ -50,7 +50,11 @@ export class PingProbe {
   #openedAt = 0;
   #failedAt: number | null = null;
   #quickUntil = 0;
-  #hasReplied = false;
+  /**
+   * A repeated ping got a prompt reply. A first or a late one proves less, since a guest that
+   * ignores an empty connection still closes it at its exit or its idle timeout.
+   */
+  #answersPings = false;
   #isStopped = false;
 
   constructor(options: PingOptions) {
@@ -58,11 +62,12 @@ export class PingProbe {
     void this.#tick();
   }
 
-  /** The guest has never replied, and does not refuse the ping that is under way. */
+  /** The guest is not known to answer pings, and does not refuse the one that is under way. */
   isIgnored(): boolean {
     const isWaiting =
       this.#failedAt === null || performance.now() - this.#openedAt > this.#periodMs;
-    return !this.#hasReplied && this.#opening !== null && isWaiting;
+    const isUnderWay = this.#opening !== null || (this.#current?.pending ?? 0) > 0;
+    return !this.#answersPings && isUnderWay && isWaiting;
   }
 
   /** Changes to the quick pace. Resolves when the first ping at that pace has ended. */
@@ -155,6 +160,8 @@ export class PingProbe {
     );
     current.pending -= 1;
     if (current !== this.#current) return;
+    this.#answersPings ||=
+      isOk && performance.now() - sentAt < this.#options.paceOf(this.#cost).patienceMs;
     if (isOk) this.#takeReply(sentAt);
     else this.#fail();
   }
@@ -167,7 +174,6 @@ export class PingProbe {
     const lateMs = Math.max(0, Math.ceil(servedAt - (this.#failedAt ?? servedAt)));
     if (this.#opening !== null)
       this.#opening.overtakenMs += Math.min(now - this.#repliedAt, this.#periodMs);
-    this.#hasReplied = true;
     this.#repliedAt = now;
     this.#failedAt = null;
     this.#recentLatenciesMs = [...this.#recentLatenciesMs.slice(-2), latencyMs];

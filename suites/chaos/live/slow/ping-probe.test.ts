@@ -1,5 +1,6 @@
 /** The probe of a live cluster finds failures that its open connection does not show. */
 import { PassThrough } from "node:stream";
+import { setTimeout } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { DiskStalls } from "../../../../chaos/live/incidents/disk-stalls.ts";
 import { type PingOptions, PingProbe } from "../../../../chaos/live/incidents/ping-probe.ts";
@@ -38,6 +39,16 @@ await t.test("a server that opens no new session is down, since an unknown time"
   await waitFor(() => seen.opens > opens);
   t.has(seen, { replies, lateFailures: 1 });
   t.notOk(probe.isIgnored());
+});
+
+await t.test("a guest that closes only at its exit or a timeout still ignores pings", async (t) => {
+  for (const ending of [() => Promise.reject(new Error("refused")), () => setTimeout(40)]) {
+    const endings = [ending];
+    const ping = (): Promise<unknown> => (endings.pop() ?? never)();
+    const { probe, seen } = probeOf(t, async () => ({ cost: "connection", ping }));
+    await waitFor(() => seen.opens > 3);
+    t.ok(await waitFor(() => probe.isIgnored()));
+  }
 });
 
 await t.test("one stuck connection does not hide a recovery", async (t) => {
