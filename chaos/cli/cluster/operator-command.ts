@@ -95,6 +95,8 @@ export async function levelCommand(
 }
 
 const POLL_MS = 50;
+/** How long a pair that is in sync gets to become redundant. A fault may keep it from that. */
+const REDUNDANT_WITHIN_MS = 5_000;
 
 /** Starts copying an unprotected VM to the other host. With `--wait`, prints the progress. */
 export async function protectCommand(
@@ -112,13 +114,14 @@ export async function protectCommand(
 }
 
 /**
- * Prints progress until the VM is redundant. Ctrl-C ends the wait but not the copy. The wait fails
+ * Prints progress until the copy is complete. Ctrl-C ends the wait but not the copy. The wait fails
  * if someone runs `unprotect` meanwhile.
  */
 async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Promise<number> {
   const cluster = await connect(options, shell);
   const onProgress = progressTo(shell, { isQuiet: false });
   let shown = "";
+  let copyingAt = performance.now();
   while (!shell.signal.aborted) {
     // The hosts may report their new state only after the command's reply.
     await pause(POLL_MS);
@@ -130,6 +133,8 @@ async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Pr
     // Without a quorum service (q1, q2), a pair gets no further than being in sync.
     const hasQuorum = others.some(({ name, alive }) => alive && name.startsWith("q"));
     if (status.redundant || (status.inSync === true && !hasQuorum)) return STATUS.done;
+    if (status.inSync !== true) copyingAt = performance.now();
+    else if (performance.now() - copyingAt > REDUNDANT_WITHIN_MS) return STATUS.done;
     if (status.hosts.every(({ derived }) => derived === "unprotected")) return EXIT_STATUS.fail;
   }
   return STATUS.interrupted;
