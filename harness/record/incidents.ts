@@ -28,6 +28,8 @@ export interface Incident {
   readonly downtimeMs: number | null;
   /** The outage has not ended, or its start was not seen, so clients may have waited longer. */
   readonly isLowerBound?: boolean;
+  /** The sites of which that is true. `isLowerBound` describes the one that fared best. */
+  readonly lowerBoundSites?: readonly string[];
   /** Empty where an earlier release had no probe, and timed the hosts' reports instead. */
   readonly downtimeBySiteMs: Readonly<Record<string, number>>;
   /** How far a downtime may be from the true one. */
@@ -73,6 +75,7 @@ const incident = v.object({
   isPartial: v.boolean(),
   downtimeMs: figure,
   isLowerBound: v.exactOptional(v.boolean()),
+  lowerBoundSites: v.exactOptional(v.array(v.string())),
   downtimeBySiteMs: byName,
   resolutionMs: v.number(),
   outages: v.exactOptional(v.number()),

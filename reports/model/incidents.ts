@@ -53,6 +53,16 @@ export function downtimeText(
   return { value: `at least ${whole(leastMs)} ms`, range: [] };
 }
 
+/** One site may still wait while the other is served. */
+export function siteDowntimeText(
+  incident: Incident,
+  site: string,
+  gapMs: number,
+): ReturnType<typeof downtimeText> {
+  const isLowerBound = incident.lowerBoundSites?.includes(site) ?? incident.isLowerBound === true;
+  return downtimeText({ ...incident, isLowerBound }, gapMs);
+}
+
 function downtimeOf(incident: Incident): Fact {
   const { downtimeMs, downtimeBySiteMs, resolutionMs } = incident;
   const label = "downtime";
@@ -61,7 +71,7 @@ function downtimeOf(incident: Incident): Fact {
   const sites = Object.entries(downtimeBySiteMs);
   const remarks = sites
     .filter(([, ms]) => ms > downtimeMs + 2 * resolutionMs)
-    .map(([site, ms]) => `${whole(ms)} ms at site ${site}`);
+    .map(([site, ms]) => `${siteDowntimeText(incident, site, ms).value} at site ${site}`);
   if (sites.length === 0) remarks.push("by the hosts' reports");
   const detail = [...range, ...remarks].join("; ");
   return { label, value, ...(detail !== "" && { detail }) };

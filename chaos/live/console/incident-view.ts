@@ -5,7 +5,7 @@ import type { Incident } from "../../../harness/record/incidents.ts";
 import type { DivergencePoint } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, seconds } from "../../../reports/model/format.ts";
-import { downtimeText, incidentFacts } from "../../../reports/model/incidents.ts";
+import { incidentFacts, siteDowntimeText } from "../../../reports/model/incidents.ts";
 
 export function divergencePoints(
   curve: readonly CurvePoint[],
@@ -41,7 +41,7 @@ export function recordedDowntime(
 ): Pick<Fact, "value" | "detail"> | undefined {
   const downtimeMs = last?.downtimeBySiteMs[site];
   if (last === undefined || downtimeMs === undefined) return undefined;
-  const { value, range } = downtimeText(last, downtimeMs);
+  const { value, range } = siteDowntimeText(last, site, downtimeMs);
   const what = `longest gap between replies after ${last.causes.join(", ")}`;
   return { value, detail: [what, ...range].join(", ") };
 }

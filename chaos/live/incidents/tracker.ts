@@ -190,6 +190,7 @@ export class IncidentTracker {
     const downtimes = sites.map(
       ({ longest }) => [longest.site, lengthOf(longest) / 1_000] as const,
     );
+    const lowerBoundSites = sites.flatMap((site) => (site.isLowerBound ? site.longest.site : []));
     const end = curve.slice(-1).map((last) => heldUntil(last, this.#observedAt));
     return {
       vm,
@@ -200,6 +201,7 @@ export class IncidentTracker {
       downtimeMs: best === undefined ? null : lengthOf(best.longest) / 1_000,
       ...(best && { outages: best.outages, outagesMs: best.outagesUs / 1_000 }),
       ...(best?.isLowerBound === true && { isLowerBound: true }),
+      ...(lowerBoundSites.length > 0 && { lowerBoundSites }),
       downtimeBySiteMs: Object.fromEntries(downtimes),
       resolutionMs: Math.max(
         resolutionMs,

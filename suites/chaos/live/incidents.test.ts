@@ -233,6 +233,16 @@ await t.test("a lower bound has no range", async (t) => {
   t.match(downtimeOf(released), { value: /^at least /, detail: /^by the hosts' reports$/ });
 });
 
+await t.test("a site that still waits has a lower bound, while the other is served", async (t) => {
+  const detailOf = (incident?: StoredIncident | null) =>
+    incident && incidentFacts(incident)[0]?.detail;
+  const script = new Script();
+  script.run(2_000, { replies: "a" });
+  t.equal(detailOf(script.tracker.current()), "± 20 ms; at least 1,980 ms at site b");
+  script.run(2_000);
+  t.equal(detailOf(script.ended[0]), "± 20 ms; 2,020 ms at site b");
+});
+
 await t.test("an unprotected VM has no redundancy", async (t) => {
   const script = new Script();
   script.cause("unprotect command");
