@@ -1,4 +1,6 @@
 /** A cluster that starts with a backlog for its recovery site takes commands meanwhile. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { faultline } from "../../support/command.ts";
@@ -13,7 +15,8 @@ const BACKLOG_MB = 200;
 const UP = "up --guest ./writer.mjs --data disks --dr 400ms --failure-timeout 3s --port 21873";
 
 await t.test("status answers during a catch-up", needsMount(), async (t) => {
-  const cwd = userProject(t, { "writer.mjs": WRITER_GUEST });
+  const cwd = userProject(t);
+  writeFileSync(join(cwd, "writer.mjs"), WRITER_GUEST);
   const first = faultline(UP, cwd);
   t.teardown(() => first.stop());
   await first.prints(/is up/);
