@@ -123,13 +123,15 @@ function overview(
 function headerOf(runs: readonly ReportedRun[], { verdict, summary, trends }: Batch): Html {
   if (runs.length === 0) return header([badge(verdict), " No run records"], null);
   const builds = buildsIn(trends).size;
-  const revision = summary?.project?.commit ? [revisionText(summary.project)] : [];
+  const project = builds === 0 ? summary?.project : undefined;
+  const revision =
+    project?.commit && html`<span class="revision"> · ${revisionText(project)}</span>`;
   const facts = [
     originOf(runs, summary?.date),
     counted(new Set(runs.map((run) => run.verdict.scenario)).size, "scenario"),
-    ...(builds > 0 ? [counted(builds, "build")] : revision),
+    ...(builds > 0 ? [counted(builds, "build")] : []),
   ];
-  return header([badge(verdict), " ", counted(runs.length, "run")], facts.join(" · "));
+  return header([badge(verdict), " ", counted(runs.length, "run")], [facts.join(" · "), revision]);
 }
 
 function scenarioSections(

@@ -113,6 +113,8 @@ function failedCalls({ runs }: MatrixCell): Content {
 
 function compared(change: Change | undefined, figure: TrackedName): Content {
   if (change === undefined || medianText(change.before, figure) === "-") return null;
+  // Such as "not restored" both times.
+  if (cellOf(change, figure) === medianText(change.after, figure)) return null;
   const repeats = (change.repeats ?? []).map(
     (runs) => html`<small>repeat: ${medianText(runs, figure)}</small>`,
   );

@@ -57,7 +57,9 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
     await execa("npm", ["start", "--", "--out", cwd], { stdio: "inherit" });
     const viewport = { ...VIEWPORT, height: 600 };
     const { page } = await openFile(browser, resolve(REPORT), { viewport });
-    await page.screenshot({ path: `${IMAGES}/report.png`, fullPage: true });
+    // The picture outlives the commit and the branch that drew it.
+    const style = ".revision { display: none }";
+    await page.screenshot({ path: `${IMAGES}/report.png`, fullPage: true, style });
   },
   async limits(cwd) {
     await run(cwd, argumentsFor("limits.svg"));
