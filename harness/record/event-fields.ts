@@ -336,7 +336,7 @@ interface SwitchEvents {
     why: string;
   };
   way: { host: string; via: string };
-  unfollowed: { host: string; boot: string; why: string };
+  unfollowed: { host: string; boot: string; why: string; silentUs?: number };
   "sessions-reset": { boot: string; count: number };
   outputs: {
     host: string;

@@ -38,8 +38,9 @@ export class DiskStalls {
       }
       const [, name = ""] = event.source.split(" ");
       // A frozen host serves no disk and reports nothing, but its guest answers until this event.
-      if (isEvent(event, "unfollowed") && event.why === "silent") {
-        const from = event.at - LAN_SILENCE_US;
+      const silentUs = silenceBefore(event);
+      if (silentUs !== null) {
+        const from = event.at - silentUs;
         const to = event.at + IN_TRANSIT_US;
         // A cut link stops the pings too, and they give its time more exactly.
         const ifAnsweredAfter = from + LAN_SILENCE_US / 2;
@@ -60,4 +61,15 @@ export class DiskStalls {
   #unfinished(to: Micros): readonly Stall[] {
     return [...this.#waits.values()].map((from) => ({ from, to, isCompleted: false }));
   }
+}
+
+/** For how long a host was silent, if a switch gave it up for that. */
+function silenceBefore(event: RunEvent): Micros | null {
+  if (!isEvent(event, "unfollowed")) return null;
+  const { why, silentUs = 0 } = event;
+  if (why === "silent") return LAN_SILENCE_US;
+  // The switch that times out first tries the trunk, which the other closes within its own timeout.
+  const isWithOther =
+    why === "closed" && silentUs > LAN_SILENCE_US && silentUs <= 2 * LAN_SILENCE_US;
+  return isWithOther ? silentUs : null;
 }

@@ -140,7 +140,7 @@ class SwitchDriver {
         setImmediate(this.dispatch, { kind: "turn" });
         return;
       case "note":
-        this.#report(effect.note);
+        this.#report(withSilence(effect.note, this.#state));
         return;
       case "mark":
         this.#options.reporter.mark(effect.mark);
@@ -164,4 +164,11 @@ function stamped(input: SwitchInput): SwitchEvent {
   const event = input as SwitchInput & { nowUs: number };
   event.nowUs = monotonicUs();
   return event;
+}
+
+/** Adds how long a lost host's own link has been silent. A loss by way of the trunk hides that. */
+function withSilence(note: SwitchNote, { lan }: SwitchState): SwitchNote & { silentUs?: number } {
+  if (note.what !== "unfollowed") return note;
+  const own = [...lan.values()].findLast(({ host }) => host === note.host);
+  return own === undefined ? note : { ...note, silentUs: Math.round(own.silence.us) };
 }
