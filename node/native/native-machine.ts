@@ -15,8 +15,8 @@ import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
 import { NO_TRAFFIC, type Program } from "./program.ts";
-import { type Exit, type Report, Supervisor } from "./supervisor.ts";
 import { claimPort, untilReachable, untilReady } from "./readiness.ts";
+import { type Exit, type Report, Supervisor } from "./supervisor.ts";
 import { type Claim, MirroredVolume, ownerOf, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {

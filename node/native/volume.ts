@@ -49,6 +49,7 @@ export class MirroredVolume implements NbdDevice {
   readonly #fullWrites: Done[] = [];
   readonly #newFlushes: Done[] = [];
   readonly #flushing: { readonly upTo: number; readonly done: readonly Done[] }[] = [];
+  #isClaimed = false;
 
   /**
    * @param wake asks the host to call `take`
@@ -68,8 +69,9 @@ export class MirroredVolume implements NbdDevice {
    */
   claim(guest: string, done: (claim: Claim) => void): void {
     // A VM that reboots claims the volume again, and its image must not be copied over its data.
-    if (this.#stored.isEmpty && this.written === 0)
+    if (this.#stored.isEmpty && !this.#isClaimed)
       this.write(this.#labelAt, labelOf(guest), () => undefined);
+    this.#isClaimed = true;
     this.read(this.#labelAt, BLOCK_SIZE, (found) => {
       if (labelOf(guest, INSTALLED).equals(found)) done("installed");
       else done(labelOf(guest).equals(found) ? "own" : "foreign");

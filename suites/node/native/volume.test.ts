@@ -127,6 +127,8 @@ await t.test("a boot from the flushed writes reads what was written", async (t) 
 
 await t.test("a guest claims only an empty volume or its own", async (t) => {
   const first = new MirroredVolume(SHAPE, storedOf([]), nothing);
+  // With a recovery site, the site record is written before the guest starts.
+  first.written = 2;
   t.equal(claim(first, "redis"), "own");
   first.flush(nothing);
   const label = first.take(1);
