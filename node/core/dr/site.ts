@@ -87,7 +87,11 @@ export class Site {
 
   stop(): void {
     this.#endSession();
-    this.#replyToCommand("refused", "the VM left this host: check the status and try again");
+    const why =
+      this.#start === null
+        ? "the VM left this host: check the status and try again"
+        : "this site is promoted, but its program did not start: it takes over as soon as that does";
+    this.#replyToCommand("refused", why);
   }
 
   onWrite(block: Block): void {
