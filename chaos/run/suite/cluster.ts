@@ -4,7 +4,6 @@
  * delegates to a `ScriptedSession` and its rig, the harness's handle on the cluster.
  */
 
-import { patienceUs } from "../timeline/spans.ts";
 import { resolve } from "node:path";
 import * as v from "valibot";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
@@ -25,6 +24,7 @@ import { openRunRecord } from "../run-record.ts";
 import { ScriptedSession } from "../scripted-session.ts";
 import { stepOf } from "../timeline/by-hand.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
+import { patienceUs } from "../timeline/spans.ts";
 import type { Cluster, ClusterDriver, Host } from "./contract.ts";
 import { loadsOf } from "./loads.ts";
 import { type ClusterOptions, OUT_VARIABLE, planOf } from "./options.ts";

@@ -5,6 +5,7 @@
 
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
+import { withoutBackOffs } from "../../check/pool/back-offs.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
 import { checkPoolLiveness, checkRestartBound, poolOutages } from "../../check/pool/liveness.ts";
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
@@ -15,7 +16,6 @@ import { bootMsOf } from "../vm/guests/registry.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { nativeScenario, randomScenario } from "./random-scenario.ts";
-import { withoutBackOffs } from "../../check/pool/back-offs.ts";
 
 /** Time allowed for reading the disk, booting the bundled guest and reconnecting a client. */
 const BOOT_ALLOWANCE_MS = 250;

@@ -4,7 +4,6 @@ import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { execa } from "execa";
-import { waitFor } from "../../support/command.ts";
 import t, { type Test } from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { pingOfProgram } from "../../../harness/systems/vm/guests/native/host-file.ts";
@@ -13,6 +12,7 @@ import type { PingSession } from "../../../node/native/ping/contract.ts";
 import { openPing } from "../../../node/native/ping/ping.ts";
 import { untilReady } from "../../../node/native/readiness.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
+import { waitFor } from "../../support/command.ts";
 import { withPlainMariadb } from "../../support/plain-mariadb.ts";
 import { withPlainPostgres } from "../../support/plain-postgres.ts";
 import { needs } from "../../support/servers.ts";
@@ -115,6 +115,10 @@ await t.test("MariaDB gets no unfinished login that it would count", needs("gale
     t.equal(await costOf("mysql", at, { user: "app", localAddress: "127.251.0.3" }), "log-line");
     const remote = (): string[] => log.filter((line) => line.includes("127.251.0.3"));
     await waitFor(() => remote().length >= 12);
-    t.match(remote(), new Array(12).fill("Access denied"), "from elsewhere, each login is finished");
+    t.match(
+      remote(),
+      new Array(12).fill("Access denied"),
+      "from elsewhere, each login is finished",
+    );
   }),
 );

@@ -6,6 +6,7 @@
  */
 import t from "tap";
 import { disruptionOf } from "../../../chaos/faults/registry.ts";
+import { withoutBackOffs } from "../../../harness/check/pool/back-offs.ts";
 import { checkFencing, checkOneInstance } from "../../../harness/check/pool/exclusion.ts";
 import {
   checkPoolLiveness,
@@ -15,7 +16,6 @@ import {
 import { type PoolPeriod, poolPeriods } from "../../../harness/check/pool/periods.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
-import { withoutBackOffs } from "../../../harness/check/pool/back-offs.ts";
 
 const event = (ms: number, source: string, what: EventName, fields: object = {}): RunEvent =>
   asRunEvent({ at: ms * 1_000, source, what, ...fields });

@@ -5,11 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { Cluster, startCluster } from "../../../../chaos/index.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
+import { WRITER_GUEST } from "../../../support/writer-guest.ts";
 import type { Bench } from "../bench.ts";
 import { RELEASED, releasedRoot } from "../released-build.ts";
 import { figure, type Row } from "../row.ts";
 import { withRecords } from "../scenario-batch.ts";
-import { WRITER_GUEST } from "../../../support/writer-guest.ts";
 
 const CATCH_UP_MB = 200;
 const THIN_WAN_KBPS = 1_000;
