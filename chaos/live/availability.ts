@@ -48,9 +48,9 @@ export function isServing({ serving, active }: VmStatus): boolean {
 
 /** The name of a host's state. Both hosts report the same one for what is a state of the pair. */
 export function hostStateName(view: HostView, vm: VmStatus | undefined): string {
-  const { derived, runs } = view;
+  const { derived, right } = view;
   if (derived === "redirect")
-    return runs ? "using the peer's disk" : "serving its disk to the peer";
+    return right === "sole" ? "serving its disk to the peer" : "using the peer's disk";
   if (!isInSync(view) || vm?.redundant !== false) return stateName(derived ?? "starting");
   return derived === "duplex" ? "in sync" : "in sync (pre-elected)";
 }
