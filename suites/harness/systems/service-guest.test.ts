@@ -3,6 +3,7 @@ import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import * as v from "valibot";
+import { notesOn } from "../../../chaos/cli/start/init/protect.ts";
 import { redactJson } from "../../../chaos/run/compose/service-run.ts";
 import {
   type Config,
@@ -71,6 +72,47 @@ await t.test("the protocol follows from the port", async (t) => {
   t.same(outline({ expose: ["80-81"] }), { client: "postgres://vm:5432", ports: [80, 81, 5432] });
   t.has(outline({ expose: [5433], command: ["-p", "5433"] }), { client: "postgres://vm:5433" });
   t.has(outline({}, { ...IMAGE, ExposedPorts: ["27017/tcp"] }), { client: "tcp://vm:27017" });
+});
+
+await t.test("only a server's own setting moves its client port", async (t) => {
+  const cases = {
+    "nats://vm:4222": { expose: [8222], command: "-js -m 8222" },
+    "nats://vm:4333": { command: "--http_port 8222 --port 4333" },
+    "postgres://vm:5432": { expose: [80], command: "postgres -c max_connections=800" },
+    "postgres://vm:5433": { command: "postgres -c port=5433", environment: { PGPORT: "5434" } },
+    "postgres://vm:5434": { environment: { PGPORT: "5434" } },
+    "mysql://vm:3307": { command: "--mysqlx-port=33070 --port=3307" },
+    "redis://vm:6379": { environment: { PGPORT: "5434" } },
+    "redis://vm:6400": { environment: { REDIS_ARGS: "--port 6400" } },
+    "etcd://vm:2379": { expose: [2380], command: "etcd --listen-peer-urls http://0.0.0.0:2380" },
+    "etcd://vm:4001": { command: "etcd --listen-client-urls=http://0.0.0.0:4001" },
+  };
+  const image = { ...IMAGE, ExposedPorts: [] };
+  for (const [client, db] of Object.entries(cases))
+    t.has(outlineOf(serviceOf(db), image, client.split(":")[0]), { client }, client);
+});
+
+await t.test("no other service may mount a part of the data folder", async (t) => {
+  const mounting = (source: string): object => ({
+    volumes: [{ type: "bind", source, target: "/data" }],
+  });
+  const problems = (source: string): readonly string[] =>
+    problemsOfProject("db", configOf({ db: mounting("/shop/pg"), backup: mounting(source) }), [
+      "/data",
+    ]);
+  t.match(problems("/shop/pg/wal"), [/backup shares its volume/]);
+  t.same(problems("/shop/pg-dumps"), []);
+});
+
+await t.test("init names the mounts and settings that it replaces", async (t) => {
+  const notes = (db: object): string => {
+    const settings = serviceOf(db);
+    return notesOn({ name: "db", settings, launch: launchOf("db", settings, IMAGE) }).join(" ");
+  };
+  const mount = { type: "bind", source: t.testdir(), target: "/data/certs" };
+  t.match(notes({ volumes: [mount] }), "without your files: /data/certs.");
+  t.notMatch(notes({ volumes: [{ ...mount, read_only: true }] }), "/data/certs");
+  t.match(notes({ logging: {}, shm_size: "1g" }), "will not apply: logging, shm_size.");
 });
 
 await t.test("a service that cannot work is refused", async (t) => {

@@ -93,20 +93,30 @@ function startsWith(path: string, text: string): boolean {
   }
 }
 
-function notesOn({ name, settings, launch }: ComposeService): readonly string[] {
+export function notesOn({
+  name,
+  settings,
+  launch,
+}: Pick<ComposeService, "name" | "settings" | "launch">): readonly string[] {
   const notes = [
     `The protected copy starts empty, and the present data of ${name} is left as it is. docs/guides/local-cluster.md shows how to load a dump, and how to go back.`,
     "host-a and host-b get SYS_ADMIN, FUSE and loop devices, without AppArmor. That amounts to root on the Docker engine's machine, so use only an image that you trust. No other container gains a privilege.",
+    `The cluster also publishes ${name} on 127.0.0.1, at ports 6380 and 6381 by default.`,
   ];
-  const readOnly = settings.volumes
+  const bound = settings.volumes
     .filter((mount) => mount.type === "bind" && mount["read_only"] !== true)
-    .map(targetOf)
-    .filter((path) => !launch.mirrored.includes(path));
+    .map(targetOf);
+  const replaced = bound.filter((path) => launch.mirrored.includes(path));
+  if (replaced.length > 0)
+    notes.push(
+      `These bind mounts count as data, and start without your files: ${replaced.join(", ")}. Add :ro to one that holds settings or certificates.`,
+    );
+  const readOnly = bound.filter((path) => !replaced.includes(path));
   if (readOnly.length > 0)
     notes.push(
       `These bind mounts become read-only: ${readOnly.join(", ")}. Use a named volume for data.`,
     );
-  const unused = ["healthcheck", "restart", ...LIMITS].filter(
+  const unused = ["healthcheck", "restart", "logging", "shm_size", ...LIMITS].filter(
     (field) => settings[field] !== undefined,
   );
   if (Object.keys(settings.labels).length > 0) unused.push("labels");

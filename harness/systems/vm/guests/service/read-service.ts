@@ -8,7 +8,7 @@ import { nodesOf } from "../../../stack/file/stack.ts";
 import { protocolOf } from "../../../stack/setup/kinds.ts";
 import type { ComposeService, ServiceOutline } from "./contract.ts";
 import { type ImageConfig, inspectImage, requireCompose, requireEngine } from "./engine.ts";
-import { launchOf } from "./launch.ts";
+import { launchOf, listOf } from "./launch.ts";
 import { splitService } from "./name.ts";
 import { problemsOfSettings, problemsOfVolumes, refuseService } from "./refusals.ts";
 
@@ -86,10 +86,24 @@ export function outlineOf(
   const protocol = servers.find(({ port }) => ports.includes(port)) ?? PROTOCOLS.get(guessed ?? "");
   if (protocol === undefined)
     return { client: ports.length === 0 ? "" : `tcp://vm:${ports[0]}`, ports };
-  // The server has moved if the file lists another port, and also passes it to the program.
-  const port = own.includes(protocol.port) ? protocol.port : (own[0] ?? protocol.port);
-  const isMoved = JSON.stringify([settings.command, settings.environment]).includes(String(port));
-  return { client: `${protocol.name}://vm:${isMoved ? port : protocol.port}`, ports };
+  const port = configuredPortOf(protocol.name, settings) ?? protocol.port;
+  return { client: `${protocol.name}://vm:${port}`, ports };
+}
+
+/** The flags and variables that set each server's client port. */
+const PORT_SETTINGS: Readonly<Record<string, RegExp>> = {
+  postgres: / (?:-p ?|(?:--|-c ?)port=|PGPORT=|POSTGRESQL_PORT_NUMBER=)(\d+)/,
+  mysql: / (?:-P ?|--port[ =]|MYSQL_TCP_PORT=|(?:MYSQL|MARIADB)_PORT_NUMBER=)(\d+)/,
+  redis: /[ =](?:--port |(?:REDIS|VALKEY)_PORT_NUMBER=)(\d+)/,
+  nats: / (?:--?p(?:ort)?[ =]|NATS_CLIENT_PORT_NUMBER=)(\d+)/,
+  etcd: / (?:--?listen-client-urls[ =]|ETCD_LISTEN_CLIENT_URLS=)[^\s,]*:(\d+)/,
+};
+
+/** A flag wins over a variable. */
+function configuredPortOf(protocol: string, settings: ServiceConfig): string | undefined {
+  const variables = Object.entries(settings.environment).map((pair) => pair.join("="));
+  const words = [...listOf(settings.entrypoint), ...listOf(settings.command), ...variables];
+  return PORT_SETTINGS[protocol]?.exec(` ${words.join(" ")}`)?.[1];
 }
 
 /** @param exposed such as `80`, `53/udp` or `8000-8002/tcp` */

@@ -4,7 +4,7 @@ import type { Config, ServiceConfig } from "../../../../bed/containers/deploymen
 import { HarnessError } from "../../../../support/errors.ts";
 import { escapeLines } from "../../../../support/input/escape.ts";
 import { replicasOf } from "../../../stack/file/left-out.ts";
-import { listOf, targetOf } from "./launch.ts";
+import { isWithin, listOf, targetOf } from "./launch.ts";
 import { CHECK, SETUP, shippedCluster, VOLUME_PREFIX } from "./shipped.ts";
 
 const REFUSED_FIELDS = {
@@ -88,7 +88,10 @@ export function problemsOfProject(
   for (const [other, service] of Object.entries(config.services)) {
     if (other === name) continue;
     const inheritsVolumes = listOf(service.volumes_from).some((it) => it.split(":")[0] === name);
-    if (inheritsVolumes || service.volumes.some(({ source = "" }) => data.includes(source)))
+    const mountsData = service.volumes.some(({ source = "" }) =>
+      data.some((folder) => isWithin(source, folder)),
+    );
+    if (inheritsVolumes || mountsData)
       problems.push(`${other} shares its volume, but would not see the mirror. Remove that mount`);
     if ([service.network_mode, service["pid"], service["ipc"]].includes(`service:${name}`))
       problems.push(
