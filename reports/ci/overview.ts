@@ -44,12 +44,18 @@ export function servicesIn(summary: RunSummary): ServiceTable | null {
 }
 
 /**
- * The grids of a compose file's services against faults, or else the one `overviewTable`. A
- * comparison with a baseline replaces that table, whose figures it repeats.
+ * Whether the comparison with a baseline replaces `overviewTable`. Of several seeds it shows only
+ * the median of those that passed, which would hide a run that did not recover.
  */
+function isReplacedByComparison(summary: RunSummary): boolean {
+  const hasOneRunEach = new Set(summary.runs.map(labelOf)).size === summary.runs.length;
+  return hasOneRunEach && comparisonTable(summary).length > 0;
+}
+
+/** The grids of a compose file's services against faults, or else the one `overviewTable`. */
 export function overviewTables(summary: RunSummary): readonly (readonly (readonly string[])[])[] {
   const grids = servicesIn(summary)?.grids.map(linesOf);
-  return grids ?? (comparisonTable(summary).length > 0 ? [] : [overviewTable(summary)]);
+  return grids ?? (isReplacedByComparison(summary) ? [] : [overviewTable(summary)]);
 }
 
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
@@ -106,7 +112,7 @@ function overviewRow(
 export function overviewNotes(summary: RunSummary): readonly string[] {
   const { runs, skipped } = summary;
   const shown = summary.command === "sim" ? [] : runs.map(({ verdict }) => verdict);
-  const isCompared = comparisonTable(summary).length > 0;
+  const isCompared = isReplacedByComparison(summary);
   const runsWith = (kind: Caveat["kind"]): readonly VerdictDocument[] =>
     shown.filter((run) => hasCaveat(figuresOf(run), kind));
   const names = (kind: Caveat["kind"]): readonly string[] =>

@@ -1,6 +1,6 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 
-import { existsSync, realpathSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { isLiveFolder } from "../../../harness/record/incidents.ts";
@@ -9,7 +9,7 @@ import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { failuresWithoutRun } from "../../../reports/ci/cases.ts";
+import { batchCases, failuresWithoutRun } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { type Trend, trendsOf } from "../../../reports/history/trends.ts";
 import { renderHistory } from "../../../reports/html/history.ts";
@@ -83,7 +83,8 @@ function pageOfRuns(
   leftOut: readonly string[],
 ): string {
   const regressions = summaries.flatMap(({ baseline }) => baseline?.regressions ?? []);
-  const notes = [...summaries.flatMap(({ problems }) => problems), ...leftOut];
+  const incomplete = summaries.flatMap(batchCases).filter(({ name }) => name === "incomplete");
+  const notes = [...incomplete.flatMap(({ why }) => why), ...leftOut];
   const failedTests = summaries.flatMap(failuresWithoutRun);
   const verdict = worstVerdict([
     ...failedTests.map(({ status }) => status),
@@ -126,7 +127,8 @@ function withTitles(
 
 /**
  * The folder's own summary, and that of each suite with runs below it. A summary without its runs
- * may be a baseline, whose failures are not those of this build.
+ * may be a baseline, whose failures are not those of this build. So a suite that started no cluster
+ * counts only if it is directly below the folder's own summary, and is of the same commit.
  */
 function commandsIn(
   path: string,
@@ -136,10 +138,23 @@ function commandsIn(
   const read = (folder: string): readonly RunSummary[] =>
     damaged.has(join(folder, summaryFileName(null))) ? [] : summaryIn(folder);
   const root = realpathSync(path);
-  const below = [...new Set(records.map((record) => relative(root, dirname(dirname(record)))))]
+  const parents = new Set(records.map((record) => relative(root, dirname(dirname(record)))));
+  const below = [...parents]
     .filter((folder) => folder !== "" && !folder.startsWith(".."))
     .flatMap((folder) => read(join(path, folder)));
-  return [...read(path), ...below.filter(({ command }) => command === "suite")];
+  const own = read(path);
+  const withoutRuns = own.flatMap((summary) =>
+    readdirSync(path, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && !parents.has(entry.name))
+      .flatMap(({ name }) => read(join(path, name)))
+      .filter((other) => other.runs.length === 0 && commitIn(other) === commitIn(summary)),
+  );
+  return [...own, ...[...below, ...withoutRuns].filter(({ command }) => command === "suite")];
+}
+
+/** A job that installs tap between its commands changes tracked files. */
+function commitIn({ project }: RunSummary): string | undefined {
+  return project?.commit?.replace(/-dirty$/, "");
 }
 
 function writeReport(page: string, output: string, shell: Shell): void {

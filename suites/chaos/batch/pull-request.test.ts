@@ -17,6 +17,7 @@ import { pointOf } from "../../../reports/history/builds.ts";
 import { changesIn } from "../../../reports/history/changes.ts";
 import { trendsOf } from "../../../reports/history/trends.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
+import { commandHere } from "../cli/here.ts";
 import { entry } from "./entries.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false };
@@ -143,6 +144,37 @@ await t.test("the page counts a regression once, and its runs as passed", async 
   t.ok(page.includes("1 case ran slower than the baseline"));
   const [list = ""] = /<section aria-label="Runs">.*?<\/section>/s.exec(page) ?? [];
   t.same(list.match(/(?<=class="badge )\w+/g), ["pass", "pass", "pass"]);
+});
+
+await t.test("a median does not hide the seed that did not recover", async (t) => {
+  const before = [1, 2, 3].map((seed) => entry(200, { seed }));
+  const runs = before.with(2, entry(null, { seed: 3, verdict: "fail" }));
+  const baseline = await compareWithBaseline(runs, { commit: "tool", runs: before });
+  const summary = summarizeResults({ command: "run", commit: "tool", runs, baseline });
+  t.match(renderSummary(summary, SCREEN), /fail +a\/b +2\/3 +[a-z][\s\S]*200 → 200 ms/);
+  t.notMatch(renderSummary(await compared(entry(200), entry(200)), SCREEN), "1/1");
+});
+
+await t.test("a later report agrees with the job", async (t) => {
+  const cwd = t.testdir();
+  await commandHere(cwd, ..."run smoke/crash-level3 --bed sim --seed 1 --out results".split(" "));
+  const { runs } = readBaseline("results", cwd);
+  const project = { commit: "bbbbbbb2", branch: "topic" };
+  const pageWith = async (folder: string, results: Partial<RunSummary>): Promise<string> => {
+    const summary = summarizeResults({ command: "run", commit: "tool", project, ...results });
+    await reportOf(summary, "tap", join(cwd, folder));
+    await commandHere(cwd, "report", "results", "--output", "later.html");
+    return readFileSync(join(cwd, "later.html"), "utf8");
+  };
+  const baseline = await compareWithBaseline(runs, { commit: "tool", runs: [] });
+  t.ok((await pageWith("results", { runs, baseline })).includes("no scenario passed both"));
+
+  const tests = [{ group: "threw.mjs", name: "whole file", status: "fail", why: [] }] as const;
+  const withTap = { ...project, commit: "bbbbbbb2-dirty" };
+  const suite = { command: "suite", tests, project: withTap } as const;
+  const ofBase = { ...suite, project: { commit: "aaaaaaa1", branch: "main" } };
+  t.notOk((await pageWith("results/base", ofBase)).includes("threw.mjs"), "the baseline's failure");
+  t.ok((await pageWith("results/suite", suite)).includes("threw.mjs"), "a suite without a cluster");
 });
 
 await t.test("a VM with KVM is not compared with an emulated one", async (t) => {
