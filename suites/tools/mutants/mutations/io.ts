@@ -47,7 +47,7 @@ export const IO_MUTATIONS: readonly Mutation[] = [
       { file: "node/block/nbd-server.ts", find: "? reply : flush", replace: "? reply : reply" },
     ],
     beyondPlans: {
-      why: "The simulator runs no native guest",
+      why: "The simulator runs no NBD server",
       suite: "suites/node/block/nbd-server.test.ts",
     },
   },

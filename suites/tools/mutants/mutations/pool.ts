@@ -71,7 +71,7 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
     name: "pool: a guest's read overtakes its write",
     rule: "HA9",
     beyondPlans: {
-      why: "The simulator has no native guest there",
+      why: "Only this test aims at that moment",
       suite: "suites/node/core/pool/programs.test.ts",
     },
     edits: [
@@ -86,7 +86,7 @@ export const POOL_MUTATIONS: readonly Mutation[] = [
     name: "pool: a route outlasts the storage lease",
     rule: "HA10",
     beyondPlans: {
-      why: "The simulator has no native guest there",
+      why: "Only this test aims at that moment",
       suite: "suites/node/core/pool/programs.test.ts",
     },
     edits: [
