@@ -198,7 +198,7 @@ export const GUEST_DISK_MUTATIONS: readonly Mutation[] = [
   {
     name: "a detached program forgets the checksums of its queued writes",
     rule: "P38",
-    only,
+    beyondPlans: { why: "It stops the VM, and plans allow a reboot", suite },
     edits: [
       {
         file: "node/core/pair/storage/detach.ts",

@@ -109,6 +109,16 @@ await t.test("an old version from the peer stops the guest and never reaches it"
   );
 });
 
+await t.test("a write that was queued when the disk failed counts as the last", async (t) => {
+  const read = reading(IN_SYNC);
+  const queued = { ...version(3), volume: read.volume, number: 1, epoch: 1, cause: 1 };
+  read.host.writer.add([queued]);
+  detachVm(read.host);
+  answerReadsIfDue(read.host);
+  read.fromPeer(queued);
+  t.same(read.outcome(), [3]);
+});
+
 await t.test("the reply to an earlier request does not stop the guest", async (t) => {
   const read = reading(REDIRECT);
   fetchBlocks(read.host, read.session, read.volume, [0]);
