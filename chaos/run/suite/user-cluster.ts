@@ -50,7 +50,8 @@ export async function userCluster(
 function requireMeasurable(call: unknown, options: unknown, scope: Scope): void {
   if (typeof call !== "function")
     throw new TypeError("measure() takes a function, as in measure(() => client.get(key))");
-  if (!v.is(MEASURE_OPTIONS, options))
+  // `calls.map(cluster.measure)` passes an index here.
+  if (typeof options !== "number" && !v.is(MEASURE_OPTIONS, options))
     throw new TypeError(
       "measure() has one option, as in measure(call, { isSuccess: (reply) => reply.ok })",
     );
