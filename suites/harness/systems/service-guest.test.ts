@@ -24,10 +24,12 @@ import { identityOf } from "../../../harness/systems/vm/guests/service/prepare/i
 import { bootMountsOf } from "../../../harness/systems/vm/guests/service/prepare/mounts.ts";
 import { outlineOf } from "../../../harness/systems/vm/guests/service/read-service.ts";
 import {
+  problemsOfDataFolder,
   problemsOfPorts,
   problemsOfProject,
   problemsOfPublished,
   problemsOfSettings,
+  problemsOfSource,
   problemsOfVolumes,
 } from "../../../harness/systems/vm/guests/service/refusals.ts";
 
@@ -173,4 +175,24 @@ await t.test("a secret is hidden in a record's texts, and its numbers stay", asy
     why: 'said "[secret]"',
     warnings: ["[[secret]]"],
   });
+});
+
+await t.test("a data folder outside the mirror is refused", async (t) => {
+  const problems = (db: object): string => problemsOfDataFolder(serviceOf(db), ["/data"]).join();
+  t.match(
+    problems({ environment: { PGDATA: "/database" } }),
+    /^PGDATA puts its data in \/database,/,
+  );
+  t.match(problems({ command: ["redis-server", "--dir", "/tmp"] }), /^--dir/);
+  t.equal(problems({ environment: { PGDATA: "/data/pg" }, command: "--datadir=/data/" }), "");
+});
+
+await t.test("an included service and a dependency with a profile are refused", async (t) => {
+  const text = "include: [other.yml]\nservices: { web: { image: web } }";
+  t.match(problemsOfSource("db", text).join(), /included file/);
+  t.same(problemsOfSource("web", text), []);
+  const db = { depends_on: { vault: { condition: "service_started" } } };
+  const problems = (vault: object) => problemsOfProject("db", configOf({ db, vault }), []).join();
+  t.match(problems({ profiles: ["full"] }), /vault has a profile/);
+  t.equal(problems({}), "");
 });

@@ -1,4 +1,6 @@
 /** Reads the service that `--guest ./compose.yml#db` names, and refuses one that cannot be a guest. */
+
+import { readFileSync } from "node:fs";
 import type { Config, Env, ServiceConfig } from "../../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { PROTOCOLS } from "../../../external/protocols/registry.ts";
@@ -10,7 +12,13 @@ import type { ComposeService, ServiceOutline } from "./contract.ts";
 import { type ImageConfig, inspectImage, requireCompose, requireEngine } from "./engine.ts";
 import { launchOf, listOf } from "./launch.ts";
 import { splitService } from "./name.ts";
-import { problemsOfSettings, problemsOfVolumes, refuseService } from "./refusals.ts";
+import {
+  problemsOfDataFolder,
+  problemsOfSettings,
+  problemsOfSource,
+  problemsOfVolumes,
+  refuseService,
+} from "./refusals.ts";
 
 /**
  * Pulls or builds the service's image, whose settings a compose file cannot refer to.
@@ -30,6 +38,7 @@ export async function readService(guest: string, env: Env): Promise<ComposeServi
   const redact = redactorOf(given, env, config);
   const settings = settingsOf(config, file, name);
   refuseService(name, problemsOfSettings(settings, redact));
+  refuseService(name, problemsOfSource(name, readFileSync(file, "utf8")));
   if (override !== undefined) {
     const base = await readConfig(compose, [file], { env, redact });
     refuseService(name, problemsOfOverride(base.services[name], settings, override));
@@ -44,6 +53,7 @@ export async function readService(guest: string, env: Env): Promise<ComposeServi
   );
   const launch = launchOf(name, settings, ofImage);
   refuseService(name, problemsOfVolumes(launch.mirrored));
+  refuseService(name, problemsOfDataFolder(settings, launch.mirrored));
   const node = nodesOf(config).find(({ service }) => service === name);
   const outline = outlineOf(settings, ofImage, node && protocolOf(node));
   return { name, file, override, compose, config, settings, image, launch, outline, redact };

@@ -1,4 +1,6 @@
 /** Finds what keeps a compose service from being protected. Each problem ends with its remedy. */
+import { posix } from "node:path";
+import { parseDocument } from "yaml";
 import { isClusterPort } from "../../../../bed/compose/layout.ts";
 import type { Config, ServiceConfig } from "../../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../../support/errors.ts";
@@ -55,6 +57,32 @@ export function problemsOfVolumes(mirrored: readonly string[]): readonly string[
   ];
 }
 
+/** The variables and flags by which well-known servers take an absolute data folder. */
+const DATA_FOLDER =
+  / (PGDATA|ETCD_DATA_DIR|--(?:data-?dir|dbpath|dir|store_dir))[ =](\/[^\s"';]*)/g;
+
+/** A failover would start such a server on an empty folder. */
+export function problemsOfDataFolder(
+  service: ServiceConfig,
+  mirrored: readonly string[],
+): readonly string[] {
+  const variables = Object.entries(service.environment).map((pair) => pair.join("="));
+  const words = [...listOf(service.entrypoint), ...listOf(service.command), ...variables];
+  return [...` ${words.join(" ")}`.matchAll(DATA_FOLDER)]
+    .filter(([, , path = ""]) => !mirrored.some((volume) => isWithin(posix.resolve(path), volume)))
+    .map(
+      ([, setting, path]) =>
+        `${setting} puts its data in ${path}, which would not be mirrored. Mount a named volume there`,
+    );
+}
+
+/** Hosts inherit with `extends`, which does not follow `include`. */
+export function problemsOfSource(name: string, composeText: string): readonly string[] {
+  const document = parseDocument(composeText);
+  if (!document.has("include") || document.hasIn(["services", name])) return [];
+  return ["It comes from an included file. Move it to the main file"];
+}
+
 export function problemsOfPorts(ports: readonly number[]): readonly string[] {
   return ports
     .filter(isClusterPort)
@@ -82,6 +110,10 @@ export function problemsOfProject(
   const problems = clashes.map(
     (what) => `The cluster needs the name of your ${what}. Rename yours`,
   );
+  for (const needed of Object.keys(config.services[name]?.depends_on ?? {})) {
+    if (listOf(config.services[needed]?.["profiles"]).length > 0)
+      problems.push(`Its hosts always start, but ${needed} has a profile. Remove that profile`);
+  }
   const data = (config.services[name]?.volumes ?? [])
     .filter((mount) => mirrored.includes(targetOf(mount)))
     .flatMap(({ source }) => source ?? []);
