@@ -27,14 +27,14 @@ await t.test("the copy is behind until a burst has drained, so order counts", as
   // Five minutes leave ten minutes of the link, which drain at half of it.
   t.equal(Math.round((recovery?.lag?.worstMs ?? 0) / 1_000), 25 * 60);
   t.match(recovery?.lag, { behindSince: "03/02/2026 00:10:00", worstAt: /00:3(4:59|5:00)/ });
-  t.equal(recovery?.leastBandwidth, 13.4e6 / 8, "20 minutes of the link within 15");
+  t.equal(recovery?.leastBandwidth, 13.7e6 / 8, "20.5 minutes of the link within 15");
   t.match(
     readFileSync(join(dir, ".faultline/limits/latest/report.html"), "utf8"),
     /Load over time.*Lag over time/s,
   );
   const again = await commandHere(
     dir,
-    ..."limits --from .faultline/limits/latest --objective rpo<26m".split(" "),
+    ..."limits --from .faultline/limits/latest --objective rpo<28m".split(" "),
   );
   t.match(again.out, /^30 ms round trip: yes\nLoad: sda in load/);
   const spread = t.testdir(hourOf((minute) => (minute % 12 === 0 ? 3 : 0.5)));
@@ -57,7 +57,9 @@ await t.test(
       seen.add(isAbove);
       t.equal(lag?.worstMs === null, isAbove);
       t.equal((await at(leastBandwidth ?? 0))?.decision?.answer, "yes");
-      t.equal((await at(Math.round(0.98 * (leastBandwidth ?? 0))))?.decision?.answer, "no");
+      const below = await at(Math.round(0.98 * (leastBandwidth ?? 0)));
+      const isMissed = (below?.lag?.worstMs ?? Infinity) >= (below?.boundMs ?? 0);
+      t.has(below?.decision, isMissed ? { answer: "no" } : { answer: "undecided", doubt: "burst" });
     }
     t.equal(seen.size, 2);
   },
@@ -75,6 +77,18 @@ await t.test("coarse samples and an assumed size give no yes", async (t) => {
     status: 0,
     answer: "30 ms round trip: yes",
   });
+});
+
+await t.test("a burst that is spread over several samples counts whole", async (t) => {
+  for (const [shares, seconds] of [
+    [[0.4, 0.4], 48],
+    [[0.9, 1.2, 0.9], 180],
+  ] as const) {
+    const dir = t.testdir(hourOf((minute) => shares[minute - 10] ?? 0));
+    const within = (bound: number) => ask(dir, `${FLAGS} 10Mbit --objective rpo<${bound}s`);
+    t.has(await within(seconds - 1), { status: 2, recovery: { decision: { doubt: "burst" } } });
+    t.has(await within(seconds + 1), { status: 0 });
+  }
 });
 
 await t.test("a mirror must carry the busiest sample, and a resync gets the rest", async (t) => {

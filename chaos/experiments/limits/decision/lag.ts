@@ -8,7 +8,7 @@
 
 import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import type { Series } from "../../../../reports/limits/load.ts";
+import { type Series, spanOf } from "../../../../reports/limits/load.ts";
 import { meanRateOf } from "../load/series.ts";
 
 const BUFFER_BYTES = BUFFER_BLOCKS * BLOCK_SIZE;
@@ -60,4 +60,41 @@ export function backlogOf(series: Series, capacity: number, waitsMs?: Float32Arr
     nowMs += lengthMs;
   }
   return found;
+}
+
+/**
+ * The longest that the link can stay busy, wherever in its sample each byte was written. At worst
+ * one sample's bytes come at its end, and those of each later sample at its start.
+ *
+ * @param capacity payload bytes a second, above the series' mean
+ */
+export function longestBusyMs(series: Series, capacity: number): number {
+  const { bytesPerSecond, lengthsMs } = series;
+  const count = lengthsMs.length;
+  const lengthAt = (at: number): number => lengthsMs[at % count] ?? 0;
+  const sendingAt = (at: number): number =>
+    ((bytesPerSecond[at % count] ?? 0) * lengthAt(at)) / capacity;
+  let longestMs = 0;
+  let sendingMs = 0;
+  // From the end of sample `first` to the start of sample `next`.
+  let elapsedMs = 0;
+  let next = 0;
+  for (let first = 0; first < count; first += 1) {
+    elapsedMs -= lengthAt(first);
+    for (; next <= first + 1 || sendingMs > elapsedMs; next += 1) {
+      if (next > first + 2 * count) return busyOverRoundsMs(series, capacity);
+      sendingMs += sendingAt(next);
+      elapsedMs += lengthAt(next);
+    }
+    longestMs = Math.max(longestMs, sendingMs);
+    sendingMs -= sendingAt(first);
+  }
+  return longestMs;
+}
+
+/** A nearly full link is idle within a round of when its spare time has made up for one sample. */
+function busyOverRoundsMs(series: Series, capacity: number): number {
+  const use = meanRateOf(series) / capacity;
+  const sampleMs = series.lengthsMs.reduce((most, ms) => Math.max(most, ms), 0);
+  return use * (sampleMs / (1 - use) + spanOf(series));
 }

@@ -21,7 +21,7 @@ import { meanRateOf, randomSeries, steadySeries } from "../load/series.ts";
 import { isMet, ofRequirement } from "./decision.ts";
 import { requestBytesOf } from "./estimate.ts";
 import { round } from "./figure.ts";
-import { backlogOf } from "./lag.ts";
+import { backlogOf, longestBusyMs } from "./lag.ts";
 import { LOAD_REMEDIES } from "./remedies.ts";
 
 /** The load, and the link that it must cross. Rates are payload bytes a second. */
@@ -29,8 +29,6 @@ interface Path {
   readonly sweep: Sweep;
   readonly series: Series;
   readonly mean: number;
-  /** The most bytes that may have been written at once: a whole sample of a file. */
-  readonly burstBytes: number;
   readonly rttMs: number;
   readonly link: number;
 }
@@ -72,16 +70,8 @@ function seriesOf(sweep: Sweep): Series | null {
 function pathOf(sweep: Sweep, rttMs: number): Path | null {
   const series = seriesOf(sweep);
   if (series === null) return null;
-  const { bytesPerSecond, lengthsMs } = series;
-  const burstBytes =
-    sweep.recording?.source === undefined
-      ? 0
-      : bytesPerSecond.reduce(
-          (most, rate, at) => Math.max(most, (rate * (lengthsMs[at] ?? 0)) / 1_000),
-          0,
-        );
   const link = (sweep.wan?.bytesPerSecond ?? Infinity) * PAYLOAD_SHARE;
-  return { sweep, series, mean: meanRateOf(series), burstBytes, rttMs, link };
+  return { sweep, series, mean: meanRateOf(series), rttMs, link };
 }
 
 /** A batch is acknowledged after a round trip and the flushes of the journal and the volume. */
@@ -109,12 +99,14 @@ function floorOf(path: Path): number {
   return turnOf(path) + sendingMs + (wan?.lateMs ?? 0) + resendMs + outageMs;
 }
 
-/** Null if the lag keeps growing. A sample's bytes count as even, or at worst as one burst. */
+/** Null if the lag keeps growing. A sample's bytes count as even, or at worst as bursts. */
 function estimateOf(path: Path): Estimate | null {
   const [, capacity] = bottleneckOf(path);
   if (path.mean >= capacity) return null;
   const value = round(floorOf(path) + backlogOf(path.series, capacity).worstMs);
-  const high = Math.max(value, round(floorOf(path) + (1_000 * path.burstBytes) / capacity));
+  const isSampled = path.sweep.recording?.source !== undefined;
+  const busyMs = isSampled ? longestBusyMs(path.series, capacity) : 0;
+  const high = Math.max(value, round(floorOf(path) + busyMs));
   return { value, low: value, high, isBounded: true };
 }
 
