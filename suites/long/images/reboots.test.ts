@@ -41,7 +41,7 @@ class LiveVm {
   }
 
   async status(): Promise<ClusterStatus> {
-    return await new ClusterClient(join(this.#cwd, ".faultline"), undefined).ask("status", {});
+    return new ClusterClient(join(this.#cwd, ".faultline"), undefined).ask("status", {});
   }
 
   async until(isMet: (status: ClusterStatus) => boolean): Promise<void> {
@@ -56,8 +56,8 @@ class LiveVm {
 
   /** Resolves when the connection ends. */
   async shell(script: string): Promise<string> {
-    const [{ address = "", port = 0 } = {}] = (await this.status()).clients;
-    const socket = connect(port, address);
+    const [client] = (await this.status()).clients;
+    const socket = connect(client?.port ?? 0, client?.address);
     socket.write(`${script}; exit\n`);
     return (await text(socket).catch(() => "")).trim();
   }
