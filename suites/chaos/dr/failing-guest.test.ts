@@ -1,7 +1,8 @@
 /** A site whose guest keeps failing becomes the replica without waiting for its back-off. */
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import { readEvents } from "../../../harness/record/reader.ts";
 import { commandHere } from "../cli/here.ts";
 
 t.setTimeout(600_000);
@@ -16,7 +17,7 @@ await t.test("a promotion ends the back-off at the replaced site", async (t) => 
   const scenario = {
     name: "mine/failing",
     guest: "uncached",
-    workload: "short",
+    workload: "probe",
     topology: { dr: "20ms", preferred: "a" },
     steps: [
       { atMs: 0, fault: "kill-host", on: "a" },
@@ -38,5 +39,9 @@ await t.test("a promotion ends the back-off at the replaced site", async (t) => 
     "1",
   );
   t.equal(status, 0, "the failback is accepted", { out, err });
-  t.match(readFileSync(join(cwd, ".faultline/runs/latest/events.ndjson"), "utf8"), '"dr-saved"');
+  const { lines } = readEvents(join(cwd, ".faultline/runs/latest/events.ndjson"));
+  const promotion = eventsNamed(lines, "fault").find(({ fault }) => fault === "dr-failover");
+  const [save] = eventsNamed(lines, "dr-saved");
+  const waitedUs = (save?.at ?? Infinity) - (promotion?.at ?? 0);
+  t.ok(waitedUs < 2e6, "the site is the replica before the failback is due", { waitedUs });
 });
