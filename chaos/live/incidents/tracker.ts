@@ -169,7 +169,13 @@ export class IncidentTracker {
       open.isUnprotected = observation.isUnprotected === true;
     }
     this.#forgetBefore(now - LOOK_BACK_US);
-    return open !== null && now - open.troubledAt > SILENT_US ? this.#close() : replaced;
+    return open !== null && this.#hasRecovered(open) ? this.#close() : replaced;
+  }
+
+  /** A slow probe may not have missed a reply yet, so it takes a reply at each site. */
+  #hasRecovered({ troubledAt }: Open): boolean {
+    const hasReplied = this.#openGaps().every(({ from }) => from > troubledAt);
+    return hasReplied && this.#observedAt - troubledAt > SILENT_US;
   }
 
   /** The open incident, with its figures so far. */

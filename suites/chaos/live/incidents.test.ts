@@ -93,6 +93,16 @@ await t.test("a failover is one incident, and a healthy cluster has none", async
   });
 });
 
+await t.test("an incident stays open until a slow probe has had a reply", async (t) => {
+  const script = new Script();
+  script.run(3_000, { periodMs: 1_000 });
+  script.cause("power-off of the guest");
+  script.run(9_000, { replies: "" });
+  t.same(script.ended, []);
+  script.run(3_000, { periodMs: 1_000 });
+  t.has(script.ended, [{ causes: ["power-off of the guest"], outages: 1, downtimeMs: 10_000 }]);
+});
+
 await t.test("a freeze that is noticed late counts from when the replies stopped", async (t) => {
   const script = new Script();
   script.run(900, { replies: "" });

@@ -11,8 +11,8 @@ import { BIN, userProject } from "../../support/servers.ts";
 import { sized } from "../../support/size.ts";
 import { buildShellImage, needsImage } from "../../support/vm-image.ts";
 
-t.setTimeout(1_200_000);
-const NEEDS = { ...needsImage(), timeout: 900_000 };
+t.setTimeout(3_600_000);
+const NEEDS = { ...needsImage(), timeout: 2_400_000 };
 const REBOOTS = sized({ small: 2, full: 20 });
 const STEP_MS = 180_000;
 
@@ -101,5 +101,8 @@ for (const level of [1, 2, 3]) {
     t.match(await vm.command("force-boot a"), "is booting");
     await vm.untilPower(undefined);
     t.equal(await vm.shell("cat lines"), "last");
+    const { incidents = [] } = await vm.status();
+    const own = incidents.filter(({ causes }) => causes.includes("power-off of the guest"));
+    t.has(own, [{ outages: 1 }], "the outage belongs to the power-off", { incidents });
   });
 }
