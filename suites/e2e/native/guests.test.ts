@@ -135,7 +135,7 @@ await t.test("a program that cannot start gets one clear message", needsMount(),
     // Its host's control channel has this port.
     ["true", "port: 7001", /another program listens on port 7001$/],
   ] as const;
-  const failures = cases.map(([script, members, message], index) => {
+  for (const [index, [script, members, message]] of cases.entries()) {
     const guest = join(cwd, `${index}.mjs`);
     const command = `command: () => ${JSON.stringify(["sh", "-c", script])}`;
     writeFileSync(
@@ -143,9 +143,8 @@ await t.test("a program that cannot start gets one clear message", needsMount(),
       `export default { name: "app", port: 8080, connect() {}, ${command}, ${members} }`,
     );
     const starting = startCluster({ guest, out: cwd, volumeBlocks: 4_096, failureTimeout: "5s" });
-    return t.rejects(starting, { code: "GUEST_NOT_STARTED", message });
-  });
-  await Promise.all(failures);
+    await t.rejects(starting, { code: "GUEST_NOT_STARTED", message });
+  }
 });
 
 await fullSizeTest(

@@ -217,7 +217,7 @@ const CUT_SHORT = `
 `;
 
 await t.test("a short early write-back fails the flush", async (t) => {
-  const urls = ["io/file-device.js", "core/disk/destage.js"].map(
+  const urls = ["io/shared/disk/file-device.js", "core/disk/destage.js"].map(
     (file) => pathToFileURL(`dist/node/${file}`).href,
   );
   // This shell limits files to 6 KiB, which is in the middle of the write.
