@@ -151,7 +151,9 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await runsOn("b");
   await compose("restart controller");
   const restarted = await faultline("status");
-  t.match(restarted, /exit of a\n +downtime/, "incidents outlast the controller");
+  const { incidents = [] } = JSON.parse(await faultline("status --json")) as ClusterStatus;
+  const ended = incidents.flatMap(({ state, causes }) => (state === "over" ? causes : []));
+  t.ok(ended.includes("exit of a"), "incidents outlast the controller", { incidents });
   t.match(restarted, "`docker compose start host-a`", "status waits, and names the next step");
   await runsOn("b");
   t.match(await consoleView(await compose("port controller 6390"), token), "on host b");
