@@ -139,6 +139,7 @@ export const DOUBTS = {
   tail: "it depends on how often real TCP waits for a lost packet",
   size: "the size of a write is only assumed",
   burst: "a sample is long enough to hide a burst that misses it",
+  link: "it depends on when the link's outages and slow stretches meet the load",
   missing: "not measured",
 } as const;
 export type Doubt = keyof typeof DOUBTS;

@@ -6,7 +6,7 @@ import t from "tap";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { iostatReport } from "../../support/iostat.ts";
 import { commandHere } from "../cli/here.ts";
-import { ask } from "./support.ts";
+import { ask, pingFile } from "./support.ts";
 
 /** The KiB of payload that 10 Mbit/s carry in a second. */
 const LINK_KIB = (1.25e6 * 1_448) / 1_514 / 1_024;
@@ -89,6 +89,27 @@ await t.test("a burst that is spread over several samples counts whole", async (
     t.has(await within(seconds - 1), { status: 2, recovery: { decision: { doubt: "burst" } } });
     t.has(await within(seconds + 1), { status: 0 });
   }
+});
+
+await t.test("a yes holds whenever the link's outages and worst stretch come", async (t) => {
+  const dir = t.testdir({
+    ...hourOf((minute) => (minute <= 30 ? 0.8 : 0.01)),
+    outage: pingFile(3_000, (at) => (at >= 1_000 && at < 1_200 ? null : 30)),
+    flapping: pingFile(3_000, (at) => (at % 200 >= 100 && at % 200 < 160 ? null : 30)),
+    rerouted: pingFile(3_000, (at) => (at >= 1_000 && at < 2_200 ? 200 : 30)),
+  });
+  const recoveryOf = async (flags: string) =>
+    (await ask(dir, `--objective rpo<15m --ping ${flags}`)).recovery;
+  const open = { decision: { answer: "undecided", doubt: "link" } };
+  const atPeak = await recoveryOf("outage --load load --bandwidth 10Mbit");
+  t.has(atPeak, open, "200 s of outage take 1,000 s with a fifth of the link to spare");
+  t.has(await recoveryOf("flapping --rate 75Mbit --bandwidth 100Mbit"), open, "70 Mbit/s remain");
+  t.has(await recoveryOf("rerouted --rate 400Mbit"), open, "the window allows 150 Mbit/s");
+  for (const flags of [
+    `outage --load load --bandwidth ${atPeak?.leastBandwidth}B/s`,
+    "rerouted --rate 100Mbit",
+  ])
+    t.has(await recoveryOf(flags), { decision: { answer: "yes" } }, flags);
 });
 
 await t.test("a mirror must carry the busiest sample, and a resync gets the rest", async (t) => {

@@ -67,22 +67,23 @@ export function backlogOf(series: Series, capacity: number, waitsMs?: Float32Arr
  * one sample's bytes come at its end, and those of each later sample at its start.
  *
  * @param capacity payload bytes a second, above the series' mean
+ * @param downMs an outage, which comes at the worst time
  */
-export function longestBusyMs(series: Series, capacity: number): number {
+export function longestBusyMs(series: Series, capacity: number, downMs: number): number {
   const { bytesPerSecond, lengthsMs } = series;
   const count = lengthsMs.length;
   const lengthAt = (at: number): number => lengthsMs[at % count] ?? 0;
   const sendingAt = (at: number): number =>
     ((bytesPerSecond[at % count] ?? 0) * lengthAt(at)) / capacity;
   let longestMs = 0;
-  let sendingMs = 0;
+  let sendingMs = downMs;
   // From the end of sample `first` to the start of sample `next`.
   let elapsedMs = 0;
   let next = 0;
   for (let first = 0; first < count; first += 1) {
     elapsedMs -= lengthAt(first);
     for (; next <= first + 1 || sendingMs > elapsedMs; next += 1) {
-      if (next > first + 2 * count) return busyOverRoundsMs(series, capacity);
+      if (next > first + 2 * count) return busyOverRoundsMs(series, capacity, downMs);
       sendingMs += sendingAt(next);
       elapsedMs += lengthAt(next);
     }
@@ -92,9 +93,9 @@ export function longestBusyMs(series: Series, capacity: number): number {
   return longestMs;
 }
 
-/** A nearly full link is idle within a round of when its spare time has made up for one sample. */
-function busyOverRoundsMs(series: Series, capacity: number): number {
+/** A nearly full link is idle within a round of making up for one sample and the outage. */
+function busyOverRoundsMs(series: Series, capacity: number, downMs: number): number {
   const use = meanRateOf(series) / capacity;
   const sampleMs = series.lengthsMs.reduce((most, ms) => Math.max(most, ms), 0);
-  return use * (sampleMs / (1 - use) + spanOf(series));
+  return (use * sampleMs + downMs) / (1 - use) + use * spanOf(series);
 }

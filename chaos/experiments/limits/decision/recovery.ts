@@ -99,15 +99,38 @@ function floorOf(path: Path): number {
   return turnOf(path) + sendingMs + (wan?.lateMs ?? 0) + resendMs + outageMs;
 }
 
+/** The path without the interruptions and the slower round trip that a ping file shows. */
+function withoutHistory(path: Path): Path {
+  return { ...path, sweep: { ...path.sweep, link: undefined } };
+}
+
+/**
+ * The upper bound of the lag. A ping file's outages and worst stretch may meet any part of the load.
+ * The outages may come together, and recur as often as the file shows.
+ */
+function ceilingOf(path: Path): number {
+  const { link, recording } = path.sweep;
+  const { interruptions = [], spanMs = Infinity, stretch } = link ?? {};
+  const outages = interruptions.filter(({ kind }) => kind === "outage");
+  const outagesMs = sum(outages.map(({ atMostMs }) => atMostMs));
+  const downMs = Math.max(outagesMs, interruptions[0]?.atMostMs ?? 0);
+  const [, whileUp] = bottleneckOf({ ...path, rttMs: Math.max(path.rttMs, stretch?.rttMs ?? 0) });
+  const capacity = whileUp * (1 - outagesMs / spanMs);
+  if (path.mean >= capacity) return Infinity;
+  const busyMs =
+    recording?.source === undefined
+      ? backlogOf(path.series, capacity).worstMs + downMs / (1 - path.mean / capacity)
+      : longestBusyMs(path.series, capacity, downMs);
+  return round(floorOf(withoutHistory(path)) + busyMs);
+}
+
 /** Null if the lag keeps growing. A sample's bytes count as even, or at worst as bursts. */
 function estimateOf(path: Path): Estimate | null {
   const [, capacity] = bottleneckOf(path);
   if (path.mean >= capacity) return null;
   const value = round(floorOf(path) + backlogOf(path.series, capacity).worstMs);
-  const isSampled = path.sweep.recording?.source !== undefined;
-  const busyMs = isSampled ? longestBusyMs(path.series, capacity) : 0;
-  const high = Math.max(value, round(floorOf(path) + busyMs));
-  return { value, low: value, high, isBounded: true };
+  const high = Math.max(value, ceilingOf(path));
+  return { value, low: value, high, isBounded: high < Infinity };
 }
 
 function follow(path: Path): { readonly lag: Lag; readonly timeline: readonly LagSample[] } {
@@ -198,7 +221,8 @@ function judgeLag(path: Path, lag: Lag, objective: Objective): Judgement {
   }
   const isSizeAssumed = path.sweep.basis?.load?.isSizeAssumed === true;
   if (!isSizeAssumed && isMet(estimate.high, objective)) return { ...figures, answer: "yes" };
-  const doubt = isSizeAssumed ? "size" : "burst";
+  const ofCeiling = meets(withoutHistory(path), objective) ? "link" : "burst";
+  const doubt = isSizeAssumed ? "size" : ofCeiling;
   return {
     ...figures,
     answer: "undecided",

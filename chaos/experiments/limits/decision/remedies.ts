@@ -14,6 +14,7 @@ const ON_REAL_LINK = "Measure it between your sites, with --ssh";
 export const LOAD_REMEDIES = {
   size: "Give it with --value-bytes, or measure the load for --load",
   burst: "Record the load at shorter intervals",
+  link: "Get a steadier link, or leave more of it spare",
 } as const;
 
 /** A sentence without its full stop. */
