@@ -2,7 +2,7 @@
 
 import type { Fact } from "../model/fact.ts";
 import { describeAtMost } from "./answer.ts";
-import type { Findings, Lag } from "./curves.ts";
+import type { Estimate, Findings, Lag } from "./curves.ts";
 import { describeBitRate, describeBytes, describeLatency } from "./units.ts";
 
 function describeLag({ worstMs }: Lag): string {
@@ -16,6 +16,10 @@ function describeUse({ needed, capacity, limitedBy }: Lag): string {
     window: "the copy's window allows",
   };
   return `The copy needs ${describeBitRate(needed)} on average, and ${limits[limitedBy]} ${describeBitRate(capacity)}.`;
+}
+
+function describeCeiling({ high, isBounded }: Estimate): string {
+  return `At worst it ${isBounded ? `is ${describeLatency(high)}` : "keeps growing"}.`;
 }
 
 /** Why the recovery site got its answer. Empty without an objective for it. */
@@ -46,8 +50,10 @@ export function recoveryFactsOf({ recovery, sweep }: Findings): readonly Fact[] 
     worstAt === undefined
       ? `(estimated${size}).`
       : `at ${worstAt}. The copy is behind from ${behindSince}, by up to ${describeBytes(backlogBytes ?? 0)}.`;
+  const estimate = decision?.estimate ?? null;
   const details = [
     worstMs === null ? [] : when,
+    estimate !== null && estimate.high > estimate.value ? describeCeiling(estimate) : [],
     worstMs === null || decision !== null ? describeUse(lag) : [],
   ];
   const worst = {

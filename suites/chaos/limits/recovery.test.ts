@@ -88,6 +88,8 @@ await t.test("a burst that is spread over several samples counts whole", async (
     const within = (bound: number) => ask(dir, `${FLAGS} 10Mbit --objective rpo<${bound}s`);
     t.has(await within(seconds - 1), { status: 2, recovery: { decision: { doubt: "burst" } } });
     t.has(await within(seconds + 1), { status: 0 });
+    const { out } = await commandHere(dir, "limits", "--from", ".faultline/limits/latest");
+    t.match(out, /At\s+worst\s+it\s+is\s+\d/);
   }
 });
 
@@ -103,7 +105,8 @@ await t.test("a yes holds whenever the link's outages and worst stretch come", a
   const open = { decision: { answer: "undecided", doubt: "link" } };
   const atPeak = await recoveryOf("outage --load load --bandwidth 10Mbit");
   t.has(atPeak, open, "200 s of outage take 1,000 s with a fifth of the link to spare");
-  t.has(await recoveryOf("flapping --rate 75Mbit --bandwidth 100Mbit"), open, "70 Mbit/s remain");
+  const flapping = await recoveryOf("flapping --rate 75Mbit --bandwidth 100Mbit");
+  t.has(flapping, { decision: { answer: "no" }, lag: { worstMs: null } }, "70 Mbit/s remain");
   t.has(await recoveryOf("rerouted --rate 400Mbit"), open, "the window allows 150 Mbit/s");
   for (const flags of [
     `outage --load load --bandwidth ${atPeak?.leastBandwidth}B/s`,

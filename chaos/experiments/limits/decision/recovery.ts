@@ -86,6 +86,14 @@ function bottleneckOf(path: Path): readonly [Lag["limitedBy"], number] {
   return loss < window ? ["loss", loss] : ["window", window];
 }
 
+/** What the link carries in the long run, if the outages of a ping file recur. */
+function meanCapacityOf(path: Path): number {
+  const { interruptions = [], spanMs = Infinity } = path.sweep.link ?? {};
+  const downMs = sum(interruptions.map(({ kind, forMs }) => (kind === "outage" ? forMs : 0)));
+  const [, capacity] = bottleneckOf(path);
+  return capacity * (1 - downMs / spanMs);
+}
+
 /** The lag without a backlog: one batch, which meets the link's longest delay and outage. */
 function floorOf(path: Path): number {
   const { wan, link, basis } = path.sweep;
@@ -127,7 +135,7 @@ function ceilingOf(path: Path): number {
 /** Null if the lag keeps growing. A sample's bytes count as even, or at worst as bursts. */
 function estimateOf(path: Path): Estimate | null {
   const [, capacity] = bottleneckOf(path);
-  if (path.mean >= capacity) return null;
+  if (path.mean >= meanCapacityOf(path)) return null;
   const value = round(floorOf(path) + backlogOf(path.series, capacity).worstMs);
   const high = Math.max(value, ceilingOf(path));
   return { value, low: value, high, isBounded: high < Infinity };
@@ -144,9 +152,9 @@ function follow(path: Path): { readonly lag: Lag; readonly timeline: readonly La
     rttMs,
     limitedBy,
     needed: Math.round(path.mean / PAYLOAD_SHARE),
-    capacity: Math.round(capacity / PAYLOAD_SHARE),
+    capacity: Math.round(meanCapacityOf(path) / PAYLOAD_SHARE),
   };
-  if (path.mean >= capacity)
+  if (path.mean >= meanCapacityOf(path))
     return { timeline, lag: { ...rates, worstMs: null, p95Ms: null, backlogBytes: null } };
   const lag = {
     ...rates,
