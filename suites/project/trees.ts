@@ -139,6 +139,7 @@ export function plantTree(...parts: readonly Sources[]): string {
     "assemblyscript",
     "binaryen",
     "esbuild",
+    "c8",
     "tap",
     "tap-parser",
     "yaml",
