@@ -1,12 +1,11 @@
 /** Starts a suite's one load: the workload that it names, or the probe beside its own client. */
-import { isAbsolute } from "node:path";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { withoutBurst } from "../../plan/workloads.ts";
 import type { ScriptedSession } from "../scripted-session.ts";
 import type { ClusterDriver } from "./contract.ts";
-import { type ClusterOptions, workloadOfSuite } from "./options.ts";
+import { type ClusterOptions, isOwnGuest, isProbed, workloadOfSuite } from "./options.ts";
 
 /** The fault waits for this baseline while the user's client runs on, so it is brief. */
 const BRIEF_BASELINE = { warmUpMs: 100, calmMs: 200 } as const;
@@ -36,12 +35,9 @@ export function loadsOf(
       await session.startLoad(load);
     },
     async ensureProbe() {
-      const isChosen = (options.workload ?? options.load) !== undefined;
-      // A guest from the user's file may speak only to the user's client.
-      const isOwnGuest = isAbsolute(session.plan.topology.guest ?? "");
-      if (startedBy !== null || (isOwnGuest && !isChosen)) return;
+      if (startedBy !== null || !isProbed(session.plan, options)) return;
       const chosen = workloadOfSuite(session.plan, options);
-      if (isOwnGuest || traitsOf(chosen.spec.workload).replacesProbe) {
+      if (isOwnGuest(session.plan) || traitsOf(chosen.spec.workload).replacesProbe) {
         startedBy = "options";
         await session.startLoad(chosen);
         return;

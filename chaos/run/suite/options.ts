@@ -1,5 +1,6 @@
 /** Options of `startCluster`, validated and turned into a plan without steps. */
 import { randomInt } from "node:crypto";
+import { isAbsolute } from "node:path";
 import * as v from "valibot";
 import { type Extensions, extensionEntries } from "../../../harness/rig/custom-fault.ts";
 import type { SystemDefinition } from "../../../harness/rig/definition.ts";
@@ -142,8 +143,17 @@ export function planOf(options: ClusterOptions): Plan {
     swarm: false,
   };
   // Refuses a workload that does not fit before the cluster starts.
-  workloadOfSuite(plan, options);
+  if (isProbed(plan, options)) workloadOfSuite(plan, options);
   return plan;
+}
+
+export function isOwnGuest({ topology }: Plan): boolean {
+  return isAbsolute(topology.guest ?? "");
+}
+
+/** A guest from the user's file may speak only to the user's client, so it gets no default load. */
+export function isProbed(plan: Plan, options: Pick<ClusterOptions, "workload" | "load">): boolean {
+  return !isOwnGuest(plan) || (options.workload ?? options.load) !== undefined;
 }
 
 /** @throws HarnessError BAD_SCENARIO if the workload or its settings do not fit the plan */

@@ -1,6 +1,7 @@
 /** `--guest` refuses an unusable VM disk image before anything starts. No QEMU is needed. */
 import t from "tap";
-import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { planOf } from "../../../chaos/run/suite/options.ts";
+import { bootMsOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { commandHere } from "../cli/here.ts";
 
 function qcow2(change: (head: Buffer) => unknown = () => 0): Buffer {
@@ -59,6 +60,14 @@ await t.test("each mistake has its message", async (t) => {
   }
   const migration = ["run", "move.yaml", "--guest", "./good.qcow2", ...client.split(" ")];
   t.match(await commandHere(dir, ...migration), { status: 4, err: /does not support migrate/ });
+});
+
+await t.test("a suite needs a known protocol only if it names a workload", async (t) => {
+  const guest = `${t.testdir({ "good.qcow2": qcow2() })}/good.qcow2`;
+  await loadGuest(guest, ".");
+  const given = { guest, options: { client: "tcp://vm:23" } };
+  t.has(planOf(given).topology, given);
+  t.throws(() => planOf({ ...given, workload: "short" }), /needs a client/);
 });
 
 await t.test("a reboot gets as long as the first boot", async (t) => {
