@@ -42,6 +42,16 @@ function codeIn(document: string, language: string): string {
   return code;
 }
 
+/** The API's declarations and all that they import. `skipLibCheck` would hide a missing one. */
+function neededDeclarations(): readonly string[] {
+  const needed = new Set(["dist/chaos/index.d.ts"]);
+  for (const file of needed) {
+    const imports = readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.[jt]s"/g);
+    for (const [, path] of imports) needed.add(join(file, "..", `${path}.d.ts`));
+  }
+  return [...needed];
+}
+
 await t.test("it is packed with what a user needs, and no more", async (t) => {
   const args = ["pack", "--json", "--pack-destination", project];
   const how = { env, extendEnv: false, timeout: INSTALL_WITHIN_MS } as const;
@@ -54,6 +64,8 @@ await t.test("it is packed with what a user needs, and no more", async (t) => {
   for (const path of ["README.md", "LICENSE", "dist/node/guests/kv.wasm", "harness/cli/bin.js"]) {
     t.ok(paths.includes(path), path);
   }
+  const missing = neededDeclarations().filter((path) => !paths.includes(path));
+  t.same(missing, [], "the API's declarations are whole");
   t.notOk(paths.some((path) => path.startsWith("dist/suites") || path.endsWith(".map")));
   writeFileSync(join(project, "package.json"), '{ "name": "mine", "type": "module" }\n');
   const installed = await npm(
