@@ -2,6 +2,7 @@
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { bootMsOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { wrapMessage } from "../../../reports/support/screen.ts";
 import { commandHere } from "../cli/here.ts";
 
 function qcow2(change: (head: Buffer) => unknown = () => 0): Buffer {
@@ -58,6 +59,9 @@ await t.test("each mistake has its message", async (t) => {
     const words = `run level3/${name} --guest ./good.qcow2 ${client}`.split(" ");
     t.match(await commandHere(dir, ...words), { status: 4, err: /only one host executes/ }, name);
   }
+  const { err } = await commandHere(dir, "run", "level2/kill-active", "--guest", "./server.vmdk");
+  const narrow = { width: 40, messageWidth: 40, colour: false, isTty: false };
+  t.match(wrapMessage(err, narrow), /^ +qemu-img convert .*qcow2'$/m, "the command is one line");
   const migration = ["run", "move.yaml", "--guest", "./good.qcow2", ...client.split(" ")];
   t.match(await commandHere(dir, ...migration), { status: 4, err: /does not support migrate/ });
 });

@@ -37,8 +37,8 @@ export function readImage(path: string): Image {
   const commandFor = (target: string): string =>
     `qemu-img convert -O qcow2 ${quote(path)} ${quote(`./${target}.qcow2`)}`;
   const name = basename(path, extname(path));
-  const convert = `Make one file of it: ${commandFor(`${name}-flat`)}`;
-  const other = `Convert it: ${commandFor(`${name}-converted`)}`;
+  const convert = `Make one file of it. Run: ${commandFor(`${name}-flat`)}`;
+  const other = `Convert it. Run: ${commandFor(`${name}-converted`)}`;
   const head = Buffer.alloc(SECTOR);
   let size = 0;
   try {
