@@ -72,6 +72,14 @@ export function cellOf({ before, after }: Change, figure: TrackedName): string {
   return from === to ? to : `${from} → ${to}`;
 }
 
+function overloadNotes(changes: readonly Change[]): readonly string[] {
+  const names = changes
+    .filter(({ wasOverloaded, notCompared }) => wasOverloaded && notCompared === undefined)
+    .map(({ scenario }) => scenario);
+  if (names.length === 0) return [];
+  return [`The baseline was overloaded, which can hide an increase in: ${names.join(", ")}.`];
+}
+
 export function baselineNotes({ baseline, project }: RunSummary): readonly string[] {
   if (baseline === null) return [];
   const { compared, unmatched, regressions, changes = [], repaired, missing } = baseline;
@@ -85,6 +93,7 @@ export function baselineNotes({ baseline, project }: RunSummary): readonly strin
     `Before: ${revisionText(baseline.project)}. After: ${revisionText(project)}.`,
     `${compared.length} compared, ${regressions.length} slower. Medians of the seeds; diverged is the peak in blocks.`,
     ...(repaired === undefined ? [] : [`Repaired since the baseline: ${repaired.join(", ")}.`]),
+    ...overloadNotes(changes),
     ...[...groupBy(unmatched, reasonOf)].map(
       ([why, names]) => `Not compared: ${names.join(", ")}; ${why}.`,
     ),

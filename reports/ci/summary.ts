@@ -56,6 +56,8 @@ export interface Change {
   readonly repeats?: readonly (readonly TrackedFigures[])[];
   /** Why the two say nothing about a regression. */
   readonly notCompared?: string;
+  /** A run of the baseline warned that its times may be too high. */
+  readonly wasOverloaded?: boolean;
 }
 
 export interface Comparison {

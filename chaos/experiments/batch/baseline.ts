@@ -20,7 +20,7 @@ import { groupBy } from "../../../reports/model/lists.ts";
 import { METRICS } from "../../../reports/model/regression.ts";
 import { differencesBetween, labelOf, seriesOf } from "../../../reports/model/series.ts";
 import { type TrackedFigures, trackedOf } from "../../../reports/model/tracked.ts";
-import { doubtAbout, increaseOf, type Pair } from "./increase.ts";
+import { doubtAbout, increaseOf, isRetrySchedule, type Pair } from "./increase.ts";
 
 export type Baseline = Pick<Results, "commit" | "project" | "runs"> &
   Partial<Pick<Results, "tests">> &
@@ -97,12 +97,14 @@ function changeOf(
   const repeats = rounds.map((round) => round.map(({ now }) => shown(now)));
   const before = pairs.flatMap(({ old }) => (old === undefined ? [] : shown(old)));
   const after = pairs.map(({ now }) => shown(now));
+  const wasOverloaded = pairs.some(({ old }) => old?.verdict.overload !== undefined);
   return {
     scenario,
     before,
     after,
     ...(repeats.length > 0 && { repeats }),
     ...(notCompared !== undefined && { notCompared }),
+    ...(wasOverloaded && { wasOverloaded }),
   };
 }
 
@@ -172,9 +174,9 @@ async function confirmedIncreases(
     suspects = suspects.filter(({ metric }) => increaseOf(metric, again) !== null);
   }
   const remarks = repeats.length === 0 ? [] : ["both repeats were slower too"];
-  const doubts = suspects.flatMap(
-    (suspect) => doubtAbout(suspect, [pairs, ...repeats].flat()) ?? [],
-  );
+  const all = [pairs, ...repeats].flat();
+  suspects = suspects.filter((suspect) => !isRetrySchedule(suspect, all));
+  const doubts = suspects.flatMap((suspect) => doubtAbout(suspect, all) ?? []);
   if (doubts.length < suspects.length) return found("fail", ...remarks);
   return found("unknown", ...remarks, ...new Set(doubts));
 }

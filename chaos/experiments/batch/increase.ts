@@ -55,7 +55,8 @@ export function increaseOf(metric: Metric, pairs: readonly Pair[]): Increase | n
   const { name, figure } = metric;
   const values = valuesOf(figure, pairs);
   if (values.length === 0) return null;
-  if (figure === "ownDelayMs" && !hasGapGrown(metric, pairs)) return null;
+  // A gap or a downtime without an end is reported under its own figure.
+  if (figure === "ownDelayMs" && values.some(({ to }) => to === Infinity)) return null;
   const base = median(values.map(({ from }) => from));
   // At a low rate, each end of an outage is only known to within the time between two requests.
   const rates = figure === "downtimeMs" ? pairs.flatMap(({ now }) => now.verdict.rate ?? []) : [];
@@ -76,14 +77,23 @@ export function increaseOf(metric: Metric, pairs: readonly Pair[]): Increase | n
   return { metric, allowedMs, why };
 }
 
+/** For each run, how much longer the gap of the suite's own calls was than in the baseline. */
+function gapRises(pairs: readonly Pair[]): readonly number[] {
+  return valuesOf("ownGapMs", pairs).map(({ from, to }) => to - from);
+}
+
 /**
  * A client that retries on a fixed schedule waits longer beyond a shorter downtime, and is no slower
- * for it. A gap without an end is reported under its own figure.
+ * for it. Its gap is the same in every run, whereas that of a late client follows the downtime.
  */
-function hasGapGrown({ floorMs }: Metric, pairs: readonly Pair[]): boolean {
-  return valuesOf("ownGapMs", pairs).every(
-    ({ from, to }) => Number.isFinite(to) && to > from + floorMs,
-  );
+export function isRetrySchedule({ metric }: Increase, pairs: readonly Pair[]): boolean {
+  if (metric.figure !== "ownDelayMs") return false;
+  return gapRises(pairs).every((rise) => Math.abs(rise) <= metric.floorMs);
+}
+
+/** Whether a shorter downtime made up for the longer wait of the suite's own calls. */
+function isOffsetByDowntime({ metric }: Increase, pairs: readonly Pair[]): boolean {
+  return metric.figure === "ownDelayMs" && gapRises(pairs).some((rise) => rise <= metric.floorMs);
 }
 
 function range(fromMs: number, toMs: number): string {
@@ -122,7 +132,10 @@ function grownStage(pairs: readonly Pair[]): string {
 }
 
 /** Why the increase proves nothing. Null while most runs are free of doubt, as the median then is. */
-export function doubtAbout({ metric, allowedMs }: Increase, pairs: readonly Pair[]): string | null {
+export function doubtAbout(increase: Increase, pairs: readonly Pair[]): string | null {
+  if (isOffsetByDowntime(increase, pairs))
+    return "the baseline's downtime was longer and may have hidden the same wait, so run the baseline again";
+  const { metric, allowedMs } = increase;
   const values = valuesOf(metric.figure, pairs);
   const doubts = values.flatMap(({ from, to, now }) => {
     const limit = from + allowedMs;

@@ -145,6 +145,8 @@ function joinChanges(all: readonly Change[]): readonly Change[] {
     const compared = parts.filter(({ notCompared }) => notCompared === undefined);
     const shown = compared.length > 0 ? compared : parts;
     const before = shown.flatMap((part) => part.before);
-    return { ...shown[0], scenario, before, after: shown.flatMap((part) => part.after) };
+    const after = shown.flatMap((part) => part.after);
+    const wasOverloaded = shown.some((part) => part.wasOverloaded);
+    return { ...shown[0], scenario, before, after, ...(wasOverloaded && { wasOverloaded }) };
   });
 }

@@ -14,7 +14,7 @@ import {
 import { readBaseline } from "../../../chaos/experiments/batch/summary-file.ts";
 import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
-import { comparisonTable } from "../../../reports/ci/comparison.ts";
+import { baselineNotes, comparisonTable } from "../../../reports/ci/comparison.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { commandHere } from "../cli/here.ts";
 import { entry } from "./entries.ts";
@@ -107,13 +107,14 @@ await t.test("the table shows the repeat that cleared a slow run", async (t) => 
   ]);
 });
 
+function runOf(seed: number, atMost: number | null, downMs = 900): RunEntry {
+  const latencyMs = { n: 9, p50: 2, p95: 2, p99: 2, max: 2 };
+  const counts = { ok: 9, failed: 0, unanswered: 0, errors: [], faultP99Ms: 2, availability: 1 };
+  const ownCalls = { ...counts, latencyMs, longestGapMs: { atLeast: 0, atMost } };
+  return entry(downMs, { seed, ownCalls, replay: SUITE_REPLAY });
+}
+
 await t.test("a suite's own calls are compared, whatever its seed", async (t) => {
-  const runOf = (seed: number, atMost: number | null, downMs = 900): RunEntry => {
-    const latencyMs = { n: 9, p50: 2, p95: 2, p99: 2, max: 2 };
-    const counts = { ok: 9, failed: 0, unanswered: 0, errors: [], faultP99Ms: 2, availability: 1 };
-    const ownCalls = { ...counts, latencyMs, longestGapMs: { atLeast: 0, atMost } };
-    return entry(downMs, { seed, ownCalls, replay: SUITE_REPLAY });
-  };
   const after = (gapMs: number | null) =>
     compareWithBaseline([runOf(2, gapMs)], { commit: "old", runs: [runOf(1, 1_000)] });
   const slowFailover = { commit: "old", runs: [runOf(1, 3_317, 3_442)] };
@@ -129,6 +130,33 @@ await t.test("a suite's own calls are compared, whatever its seed", async (t) =>
   t.match((await after(null)).regressions, [
     { verdict: "fail", why: /your calls.*no measured end/ },
   ]);
+});
+
+await t.test("a slow failover in the baseline does not pass a late reconnect", async (t) => {
+  const old = { commit: "old", runs: [runOf(1, 4_801, 5_168)] };
+  const after = async (gapOf: (downMs: number) => number, baseline = old) => {
+    const runs = [1_694, 1_450, 1_820].map((downMs) => runOf(2, gapOf(downMs), downMs));
+    const next = async () => runs.splice(0, 1);
+    return (await compareWithBaseline(await next(), baseline, next)).regressions;
+  };
+  const undecided = [{ verdict: "unknown", why: /your calls beyond.*run the baseline again/ }];
+  t.match(await after((downMs) => downMs + 2_000), undecided, "the gap fell");
+  t.match(await after((downMs) => downMs + 3_100), undecided, "the first gap is the same");
+  t.match(await after((downMs) => downMs + 3_600), [{ verdict: "fail" }], "the gap grew");
+  t.same(await after((downMs) => downMs + 25), [], "an unchanged client");
+  t.same(await after(() => 4_810), [], "a client that retries after a fixed time");
+  const usual = { commit: "old", runs: [runOf(1, 1_620, 1_600)] };
+  t.match(await after((downMs) => downMs + 2_000, usual), [{ verdict: "fail" }]);
+});
+
+await t.test("the notes name a baseline that was overloaded", async (t) => {
+  const notesAfter = async (old: RunEntry) => {
+    const runs = [entry(220)];
+    const baseline = await compareWithBaseline(runs, { commit: "old", runs: [old] });
+    return baselineNotes(summarizeResults({ command: "run", commit: "new", runs, baseline }));
+  };
+  t.match((await notesAfter(entry(900, { overload: "busy" }))).join(), /overloaded.*a\/b/);
+  t.notMatch((await notesAfter(entry(900))).join(), /overloaded/);
 });
 
 await t.test("a comparison reuses the baseline's rate, and allows for its spacing", async (t) => {
