@@ -17,12 +17,16 @@ export interface Span {
 }
 
 const PAUSE_MS = 10;
+const UNDEFINED_TABLE = "42P01";
 
 export const toPostgres: Connect = ({ address: host, port }) => {
   const client = new pg.Client({ host, port, user: "postgres" }).on("error", () => undefined);
-  const ready = client.connect().then(() => client.query("CREATE TABLE IF NOT EXISTS t (n int)"));
+  const ready = client.connect();
+  // Not on each connection, where reading the cold catalog would count as downtime.
+  const createTable = (error: pg.DatabaseError): Promise<unknown> =>
+    error.code === UNDEFINED_TABLE ? client.query("CREATE TABLE t (n int)") : Promise.reject(error);
   return {
-    write: () => ready.then(() => client.query("INSERT INTO t VALUES (1)")),
+    write: () => ready.then(() => client.query("INSERT INTO t VALUES (1)").catch(createTable)),
     close: () => void client.end(),
   };
 };
