@@ -2,7 +2,7 @@
  * Runs the supported combinations on real beds. Each must pass or give its answer, unless it is listed
  * here with a reason. chaos/slow/combinations.test.ts has the refusals and bed `sim`.
  */
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Test } from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
@@ -94,6 +94,8 @@ export async function testCombinations(
 ): Promise<void> {
   t.setTimeout(3_600_000);
   const cwd = userProject(t);
+  // It is also TMPDIR, which the servers that run as `nobody` must enter.
+  chmodSync(cwd, 0o755);
   writeInputs(cwd);
   if (needsImage().skip === false) {
     rmSync(join(cwd, "vm.qcow2"));

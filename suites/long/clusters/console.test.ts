@@ -20,7 +20,7 @@ await t.test("faults, distance and a frozen controller", { ...OPTIONS }, async (
     ["Cut link a>b/alink1", "Alerts", "link-down"],
     ["Fail disk of host b", "host b", "disk failed"],
     ["Kill quorum service q1", "Alerts", "quorum-unreachable"],
-    ["Freeze host b", "host b", "paused"],
+    ["Freeze host b", "host b", "frozen"],
     ["Isolate site b", "Network", "0 of 3 links up"],
     ["Power off site a", "vm1", "on host b"],
   ] as const;
