@@ -63,14 +63,17 @@ function problemsIn(out: string): readonly string[] {
     .map(({ name }) => name);
 }
 
-async function testOne(
-  t: Test,
-  { line, command, subject }: Combination,
-  cwd: string,
-): Promise<void> {
+/** The line's 100 samples decide a median on any machine, but cannot bound the default's p99. */
+function objectiveOf({ command, workload }: Combination): string {
+  if (command !== "limits") return "";
+  return ` --objective ${workload.includes("http") ? "request" : "write"}p50<500ms`;
+}
+
+async function testOne(t: Test, combination: Combination, cwd: string): Promise<void> {
+  const { line, command, subject } = combination;
   const out = join(cwd, ".faultline");
   rmSync(out, { recursive: true, force: true });
-  const running = faultline(line, cwd);
+  const running = faultline(line + objectiveOf(combination), cwd);
   t.teardown(() => running.stop());
   if (command === "up") {
     await running.prints(/Ctrl-C/);
