@@ -35,6 +35,8 @@ function dial(address: string, then: (socket: Socket) => void): Promise<void> {
   const [host = "", port] = address.split(":");
   return new Promise((resolve) => {
     const socket = connect({ host, port: Number(port) }, () => then(socket));
+    // With an unread reply, the socket would neither close nor keep this process alive.
+    socket.resume();
     socket.setTimeout(3_000, () => socket.destroy());
     socket.on("error", () => undefined);
     socket.on("close", () => resolve());
