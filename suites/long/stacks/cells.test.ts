@@ -44,7 +44,11 @@ await Promise.all([
       lines
         .filter((line) => line.type === "ok" || line.type === "fail" || line.type === "info")
         .filter(({ at }) => at > heldAt + 1_000 * fromMs && at < heldAt + 1_000 * toMs);
-    t.same(repliesIn(250, 500), [], "no request arrives before the kill");
+    // Only requests are held, so the reply to an earlier one may come at any time.
+    const held = lines.flatMap((line) => (line.type === "invoke" && line.at > heldAt ? line : []));
+    t.ok((held[0]?.at ?? Infinity) < heldAt + 500_000, "the clients go on sending");
+    const arrived = repliesIn(250, 500).filter((reply) => held.some(({ op }) => op === reply.op));
+    t.same(arrived, [], "no request arrives before the kill");
     t.not(repliesIn(-500, 0).length, 0, "unlike before the hold");
   }),
   t.test("a crash that recovers is a finding, and passes", { ...options }, async (t) => {
