@@ -23,6 +23,8 @@ export interface Disturbance {
   readonly excuse: Excuse;
   readonly why: string;
   readonly explains: readonly Exclude<Concern, "data">[];
+  /** The checks and gates that it can explain, if not all of those concerns. */
+  readonly only?: readonly string[];
   /** When it acted, including the failover that it may have caused. */
   readonly spans: readonly Gap[];
 }
@@ -39,6 +41,7 @@ export function disturbancesIn(evidence: Measured): readonly Disturbance[] {
     idleFaultIn,
     rateLimitIn,
     lateJobIn,
+    awaitedJobIn,
     strandedIn,
   ];
   return finders.flatMap((find) => find(evidence) ?? []);
@@ -166,6 +169,19 @@ export function lateJobIn(evidence: Measured): Disturbance | undefined {
   const why = `a job was still running under the load: ${jobs.join(", ")} (set its label faultline.job)`;
   const spans = jobs.map((job) => ({ from: 0, to: endOfJob(job, evidence) }));
   return { excuse: "late-job", why, spans, explains: ["time", "outcome", "exits"] };
+}
+
+/**
+ * A job that ends after a fault looks like a service that is down, and the run waits for it in vain.
+ * That keeps the stack from counting as redundant, but does nothing to its clients.
+ */
+function awaitedJobIn(evidence: Measured): Disturbance | undefined {
+  const { events, convergedAt, watchedTo } = evidence;
+  const late = lateJobIn(evidence);
+  const faultAt = faultsOf(events)[0]?.at ?? Number.POSITIVE_INFINITY;
+  const isAwaited = ({ to }: Gap): boolean => to > faultAt && to < (watchedTo ?? 0);
+  if (late === undefined || convergedAt !== null || !late.spans.some(isAwaited)) return undefined;
+  return { ...late, spans: THROUGHOUT, only: ["convergence", "maxRedundancyMs"] };
 }
 
 /**

@@ -31,8 +31,10 @@ export function excuseFor(
   concern: Concern,
   evidence: Measured,
 ): Disturbance | undefined {
+  const name = "gate" in result ? result.gate : result.name;
   return disturbancesIn(evidence).find(
-    ({ explains, spans }) =>
+    ({ explains, only, spans }) =>
+      (only?.includes(name) ?? true) &&
       explains.some((explained) => explained === concern) &&
       missesOf(result, concern, evidence).every((miss) => accountsFor(spans, miss)),
   );

@@ -79,6 +79,11 @@ const EDITS: Readonly<Record<string, Edit>> = {
       ),
     };
   },
+  "never-converge": ({ events }) => ({
+    events: events.map((event) =>
+      event.what === "converged" ? { ...event, what: "not-converged" } : event,
+    ),
+  }),
   interrupt: ({ lines }) => ({
     lines: lines.filter((line) => line.type !== "phase" || line.phase !== "end"),
   }),
