@@ -31,6 +31,7 @@ jobs:
           - services
           - simulated
           - stacks
+          - tables
           - mutants
           - applications
           - sim

@@ -1,6 +1,6 @@
 /**
  * The cells `replace`, `reboot`, `power` and `full` each find their bug in a small stack. A cell is
- * one fault on one service. suites/long/stacks/cells.test.ts shows that the stack passes without the bugs.
+ * one fault on one service. suites/long/tables/cells.test.ts shows that the stack passes without the bugs.
  */
 import t, { type Test } from "tap";
 import { skipWithoutDocker } from "../../support/docker.ts";

@@ -1,6 +1,6 @@
 /**
  * The service table runs each fault on each service of a compose file, and one such run is a cell.
- * These tests run a few cells on a real Docker engine. suites/long/stacks/service-table.test.ts runs a
+ * These tests run a few cells on a real Docker engine. suites/long/tables/service-table.test.ts runs a
  * whole table.
  */
 import { readFileSync } from "node:fs";
