@@ -78,13 +78,11 @@ async function backlogRows(bench: Bench, cluster: Cluster): Promise<readonly Row
   await cluster.waitFor("redundant", "10m");
   const seconds = (performance.now() - began) / 1_000;
   const events = cluster.events();
-  const sentMb =
-    (4_096 * Number(events.findLast(({ what }) => what === "dr-synced")?.["differing"])) / 1e6;
   const peaks = events
     .filter(({ what }) => what === "started")
     .map(({ source, pid }) => ({ source, megabytes: peakMbOf(Number(pid)) }));
   return [
-    fact("Catch-up after a WAN outage", `${sentMb.toFixed(0)} MB in ${seconds.toFixed(0)} s`),
+    fact(`Catch-up of a ${BACKLOG_MB} MB table and its log`, `${seconds.toFixed(0)} s`),
     fact(
       "… peak memory, MB",
       peaks.map(({ source, megabytes }) => `${source} ${megabytes.toFixed(0)}`).join(", "),
