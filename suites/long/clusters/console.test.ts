@@ -31,7 +31,7 @@ await t.test("faults, distance and a frozen controller", { ...OPTIONS }, async (
     await becomes(page, "healthy");
   }
   await confirm(page, "Restart host b");
-  t.ok(await shows(page, "Events", /HEAL.*restart-host/i));
+  t.ok(await shows(page, "Events, newest first", /HEAL.*restart-host/i));
   await becomes(page, "healthy");
 
   await page.getByLabel("Distance").press("End");
