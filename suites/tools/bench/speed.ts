@@ -9,7 +9,8 @@ import { oneFailover, quickTests, realBatch, simulation } from "./speed-commands
 import { type Build, type Measure, pairSets, type Samples } from "./speed-probes.ts";
 
 type Probe = (build: Build) => Promise<Samples>;
-type Side = "now" | "released";
+/** `control` is this build again. Its ratio shows the noise. */
+type Side = "now" | "released" | "control";
 
 /** Bounds apply to this build's median divided by the release's. */
 interface Target {
@@ -90,8 +91,8 @@ async function measureAll(cases: typeof CASES, bench: Bench): Promise<readonly R
 function measureCase(each: Case, released: string, bench: Bench): Promise<readonly Row[]> {
   const { probe, targets } = each;
   return withRecords(async (out) => {
-    const found: Record<Side, Samples[]> = { now: [], released: [] };
-    const order: Side[] = ["released", "now"];
+    const found: Record<Side, Samples[]> = { now: [], released: [], control: [] };
+    const order: Side[] = ["released", "now", "control"];
     for (let round = 0; round < bench.count(...each.rounds); round += 1) {
       for (const side of order) {
         const root = side === "released" ? released : packageRoot();
@@ -110,7 +111,8 @@ function rowOf(target: Target, found: Record<Side, Samples[]>): Row {
   const [now, released] = [median(valuesOf("now")), median(valuesOf("released"))];
   const ratio = now / released;
   const own = `${shown(now)}: ${ratio.toFixed(2)} × ${RELEASED} (${shown(released)})`;
-  const text = `${own}; n = ${valuesOf("now").length} each`;
+  const control = now / median(valuesOf("control"));
+  const text = `${own}, ${control.toFixed(2)} × the same build; n = ${valuesOf("now").length} each`;
   if (atMost !== undefined)
     return fact(what, text, { target: `≤ ${atMost} ×`, isMet: ratio <= atMost });
   if (atLeast === undefined) return fact(what, text);
