@@ -11,6 +11,7 @@ import t from "tap";
 import { allScenarios } from "../../../chaos/experiments/batch/select.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { untimedCopy } from "../../support/untimed.ts";
+import { COMPARED_SCENARIOS } from "./compared.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = mkdtempSync(join(tmpdir(), "faultline-beds-"));
@@ -35,7 +36,7 @@ async function run(args: readonly string[], proxy = "") {
 
 for (const [index, name] of allScenarios(undefined).entries()) {
   const { beds, expect, workload } = loadScenario(name);
-  if (!beds.includes("local")) continue;
+  if (!beds.includes("local") || COMPARED_SCENARIOS.includes(name)) continue;
   const proxy = index % 2 === 0 ? "" : "embedded";
   await t.test(`${name} in local, ${proxy === "" ? "proxy as found" : proxy}`, async (t) => {
     const file = expect.interruptionMaxMs === undefined ? name : untimedCopy(name, out);

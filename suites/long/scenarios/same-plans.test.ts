@@ -15,12 +15,8 @@ import { planRun } from "../../../chaos/plan/plan.ts";
 import { watchMachine } from "../../../harness/support/machine.ts";
 import { wasStarved } from "../../../harness/support/starvation.ts";
 import { untimedCopy } from "../../support/untimed.ts";
+import { COMPARED_SCENARIOS } from "./compared.ts";
 
-const SCENARIOS = [
-  ...["level2/kill-active", "level2/kill-standby", "level2/hang-active", "level2/hang-standby"],
-  ...["level2/blackhole-active", "level2/blackhole-alink", "level2/kill-quorum"],
-  ...["level2/switch-over", "power/both-at-once", "resync/blank-disk"],
-];
 const SEEDS = [1, 2];
 /**
  * Bounds on the difference in downtime between `local` and `sim`, in milliseconds: for the median
@@ -64,14 +60,14 @@ const stepsOf = (name: string, seed: number, bed: BedName) =>
 const errors: number[] = [];
 const watch = watchMachine();
 
-await t.test("twenty plans come to the same verdict in both beds", async (t) => {
-  for (const name of SCENARIOS) {
+await t.test("twenty plans pass in both beds", async (t) => {
+  for (const name of COMPARED_SCENARIOS) {
     for (const seed of SEEDS) {
       t.same(stepsOf(name, seed, "local"), stepsOf(name, seed, "sim"), `${name} ${seed}: one plan`);
       const sim = await run(name, seed, "sim");
       const local = await run(name, seed, "local");
       const said = `local: ${local.said}; sim: ${sim.said}`;
-      t.equal(local.verdict, sim.verdict, `${name} ${seed}: one verdict (${said})`);
+      t.same([local.verdict, sim.verdict], ["pass", "pass"], `${name} ${seed}: verdicts (${said})`);
       t.comment(`${name} ${seed}: sim ${sim.interruption} ms, local ${local.interruption} ms`);
       if (local.interruption === null || sim.interruption === null) continue;
       errors.push(local.interruption - sim.interruption);
