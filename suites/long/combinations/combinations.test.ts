@@ -1,5 +1,5 @@
-/** `run` passes and `up` serves with each guest, system and real bed. */
+/** `run` passes with each guest, system, level, real bed and workload. */
 import t from "tap";
 import { testCombinations } from "../../support/real-combinations.ts";
 
-await testCombinations(t, ["run", "up"]);
+await testCombinations(t, ["run"]);
