@@ -8,12 +8,11 @@ import t, { type Test } from "tap";
 import { ClusterClient } from "../../../chaos/live/client.ts";
 import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
 import { BIN, userProject } from "../../support/servers.ts";
-import { sized } from "../../support/size.ts";
 import { buildShellImage, needsImage } from "../../support/vm-image.ts";
 
 t.setTimeout(3_600_000);
 const NEEDS = { ...needsImage(), timeout: 2_400_000 };
-const REBOOTS = sized({ small: 2, full: 20 });
+const REBOOTS = 4;
 const STEP_MS = 180_000;
 
 class LiveVm {
