@@ -7,7 +7,7 @@ import { packageRoot } from "../../harness/support/package-paths.ts";
 export interface Running {
   readonly ended: Promise<{ exitCode?: number; stdout: string; stderr: string }>;
   /** Waits until stdout or stderr matches. */
-  prints(pattern: RegExp): Promise<string>;
+  prints(pattern: RegExp, timeoutMs?: number): Promise<string>;
   signal(name: NodeJS.Signals): void;
   /** Interrupts the process, even a paused one, and waits for its end. */
   stop(): Running["ended"];
@@ -17,8 +17,9 @@ export interface Running {
 export async function waitFor<Value>(
   read: () => Value | Promise<Value>,
   describe: () => string = () => String(read),
+  timeoutMs = 90_000,
 ): Promise<NonNullable<Value>> {
-  for (const end = performance.now() + 90_000; performance.now() < end; await pause(10)) {
+  for (const end = performance.now() + timeoutMs; performance.now() < end; await pause(10)) {
     const value = await read();
     if (value) return value;
   }
@@ -33,10 +34,11 @@ export function background(file: string, args: readonly string[], cwd: string): 
     stream.on("data", (it) => chunks.push(String(it)));
   return {
     ended: child,
-    prints: (pattern) =>
+    prints: (pattern, timeoutMs) =>
       waitFor(
         () => pattern.exec(chunks.join(""))?.[0],
         () => `${pattern} in:\n${chunks.join("")}`,
+        timeoutMs,
       ),
     signal: (name) => void child.kill(name),
     stop() {

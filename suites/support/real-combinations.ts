@@ -11,7 +11,7 @@ import { faultline } from "./command.ts";
 import { skipWithoutDocker } from "./docker.ts";
 import { needsMount } from "./native.ts";
 import { needs, userProject } from "./servers.ts";
-import { buildRedisImage, needsImage } from "./vm-image.ts";
+import { BOOT_MS, buildRedisImage, needsImage } from "./vm-image.ts";
 
 const FAILED = 1;
 
@@ -76,7 +76,7 @@ async function testOne(t: Test, combination: Combination, cwd: string): Promise<
   const running = faultline(line + objectiveOf(combination), cwd);
   t.teardown(() => running.stop());
   if (command === "up") {
-    await running.prints(/Ctrl-C/);
+    await running.prints(/Ctrl-C/, BOOT_MS);
     for (const next of ["status", "down"])
       t.has(await faultline(next, cwd).ended, { exitCode: 0 }, next);
   }

@@ -41,6 +41,8 @@ export async function buildShellImage(cwd: string): Promise<string> {
 }
 
 export const IMAGE_OPTIONS = "--option client=redis://vm:6379 --option memoryMB=256";
+/** As long as `up` itself waits for an image. An emulated boot can take minutes. */
+export const BOOT_MS = 300_000;
 
 /** Returns `name`. No time is asserted, so the timeouts allow for a busy machine. */
 export function writeScenario(cwd: string, name: string, ...steps: readonly string[]): string {

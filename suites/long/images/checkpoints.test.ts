@@ -20,7 +20,7 @@ import {
   startVm,
   takeOver,
 } from "../../support/vm-cluster.ts";
-import { buildRedisImage, IMAGE_OPTIONS, needsImage } from "../../support/vm-image.ts";
+import { BOOT_MS, buildRedisImage, IMAGE_OPTIONS, needsImage } from "../../support/vm-image.ts";
 import { EARLY_REPLIES } from "../../tools/mutants/mutations/checkpoints.ts";
 import { plant } from "../../tools/mutants/plant.ts";
 
@@ -164,7 +164,7 @@ await t.test("a volume opens at the other level", NEEDS, async (t) => {
     const flags = `--level ${level} --port ${port} --data data ${IMAGE_OPTIONS}`;
     const up = faultline(`up --guest ./durable.qcow2 ${flags}`, cwd);
     t.teardown(() => up.stop());
-    await up.prints(/redis-cli/);
+    await up.prints(/redis-cli/, BOOT_MS);
     const socket = connect({ host: "127.0.0.1", port });
     socket.write("INCR boots\r\nQUIT\r\n");
     t.equal(await text(socket), `:${index + 1}\r\n+OK\r\n`, `Level ${level}`);
