@@ -10,10 +10,10 @@ import {
   activeOf,
   addressOf,
   bootsOf,
-  crashActive,
   PATIENCE,
   peakMiBOf,
   startVm,
+  takeOver,
 } from "../../support/vm-cluster.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
@@ -24,6 +24,7 @@ const canBuild = process.getuid?.() === 0 && spawnSync("debootstrap", ["--versio
 const skip =
   needsImage().skip || (BUILT === undefined && !canBuild && "needs root and debootstrap");
 const ROWS_PER_COMMIT = 200;
+const WARM_COMMITS = 3;
 
 async function login(cluster: Cluster): Promise<pg.Client> {
   const client = new pg.Client({ ...addressOf(cluster), user: "postgres" });
@@ -63,7 +64,11 @@ await t.test("an open transaction outlives each host", { skip, timeout: 3_000_00
   await session.query("BEGIN");
   for (const round of [1, 2]) {
     await session.query("INSERT INTO orders VALUES ($1)", [activeOf(cluster)]);
-    await crashActive(cluster);
+    const crash = await takeOver(cluster, (on) => cluster.inject({ fault: "restart-host", on }));
+    // The new QEMU translates the guest's code again, so the load needs time to reach its pace.
+    const resumed = load.commits + WARM_COMMITS;
+    await cluster.waitFor(() => load.commits >= resumed || load.hasEnded, PATIENCE);
+    await crash.heal();
     const before = { commits: load.commits, at: cluster.now() };
     await cluster.waitFor("redundant", PATIENCE);
     const seconds = Math.round((cluster.now() - before.at) / 1e6);
