@@ -29,10 +29,12 @@ export class ProgramLog {
     this.#file = file;
   }
 
-  /** An uncaught error and the last lines, for an error message. */
+  /** An uncaught error and the last lines, for an error message. A kernel's trace is left out. */
   get tail(): string {
-    const lines = this.#last.slice(-LINES_KEPT);
-    const error = this.#last.findLast((line) => UNCAUGHT.test(line));
+    const panicAt = this.#last.findIndex((line) => PANIC.test(line));
+    const output = panicAt === -1 ? this.#last : this.#last.slice(0, panicAt + 1);
+    const lines = output.slice(-LINES_KEPT);
+    const error = output.findLast((line) => UNCAUGHT.test(line));
     if (error === undefined || lines.includes(error)) return lines.join(" | ");
     return `${error} | ... | ${lines.at(-1)}`;
   }

@@ -69,7 +69,9 @@ await t.test("a reboot is a failure only in a loop or after a panic", async (t) 
   t.match(outcomeOf(new Boot({ reboots: REBOOTS_MAX }).write(0)), /reboots in a row/);
   const crashed = new Boot();
   crashed.supervisor.enter("serving");
+  crashed.supervisor.takeOutput("Bad file format");
   crashed.supervisor.takeOutput("[ 9.1] Kernel panic - not syncing: Attempted to kill init!");
-  t.match(outcomeOf(crashed), /^vm ended \(kernel panic\)/);
+  for (const line of ["Call Trace:", "R13: 0", "</TASK>"]) crashed.supervisor.takeOutput(line);
+  t.match(outcomeOf(crashed), /^vm ended \(kernel panic\).*Bad file format.*kill init!/);
   t.match(crashed.events, [{ what: "guest-exited" }]);
 });
