@@ -29,6 +29,24 @@ export async function buildRedisImage(
   await execa("sh", [SCRIPT, image, ...command], { cwd });
 }
 
+/**
+ * After a crash, ext4 can show an unsynced append as zeros up to the end of its block. Redis refuses
+ * such a log, so the zeros are removed first.
+ */
+const UNSYNCED_REDIS = `log=appendonlydir/appendonly.aof.1.incr.aof
+if [ -e $log ]; then /busybox tr -d '\\000' <$log >trimmed; /busybox mv trimmed $log; fi
+LD_LIBRARY_PATH=. exec ./redis-server --protected-mode no --appendonly yes --appendfsync no`;
+const COPY_REDIS = `redis=$(command -v redis-server)
+cp -L "$redis" $(ldd "$redis" | awk '/=>/ { print $3 }') files`;
+
+/** Writes the qcow2 file `image` into `cwd`. Its Redis has a log, but never syncs it. */
+export async function buildUnsyncedImage(cwd: string, image: string): Promise<void> {
+  mkdirSync(join(cwd, "files"));
+  writeFileSync(join(cwd, "files/start"), UNSYNCED_REDIS);
+  await execa("sh", ["-ec", COPY_REDIS], { cwd });
+  await execa("sh", [SCRIPT, image, "dash", "start"], { cwd, env: { FILES: "files" } });
+}
+
 const SHELL_SERVER = `/busybox mkdir -p /bin; /busybox --install -s /bin; /bin/sync
 exec /bin/nc -ll -p 23 -e /bin/sh`;
 

@@ -6,7 +6,7 @@ import { faultline, waitFor } from "../../support/command.ts";
 import { processesWith } from "../../support/native.ts";
 import { BIN, runIn, userProject } from "../../support/servers.ts";
 import {
-  buildRedisImage,
+  buildUnsyncedImage,
   IMAGE_OPTIONS,
   KILL,
   needsImage,
@@ -18,13 +18,13 @@ const NEEDS = { ...needsImage(), timeout: 600_000 };
 const cwd = userProject(t);
 
 await t.test("with appendfsync no, a kill loses writes", NEEDS, async (t) => {
-  await buildRedisImage(cwd, "no.qcow2", "no");
+  await buildUnsyncedImage(cwd, "no.qcow2");
   const run = await runIn(
     cwd,
     `${writeScenario(cwd, "kill.yaml", KILL)} --guest ./no.qcow2 ${IMAGE_OPTIONS}`,
   );
   t.equal(run.verdict, "fail");
-  t.ok(run.lost.acknowledged > 0);
+  t.ok(run.lost.acknowledged > 0, "writes are lost", { checks: run.checks });
 });
 
 await t.test("the VM runs as an ordinary user, and SIGKILL leaves no process", NEEDS, async (t) => {
