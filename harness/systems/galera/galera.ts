@@ -89,7 +89,7 @@ while :; do
     recovered=$(sed -n 's/.*Recovered position: \\([-0-9a-f]*:[-0-9]*\\).*/\\1/p' recovery.log)
     position=\${recovered#*:} start=(--wsrep-start-position="$recovered")
   elif has_state; then tail recovery.log >&2; date >recovery.log; sync recovery.log; fi
-  exec 3<>"/dev/tcp/$operator"; echo "$name $position" >&3; read -r command <&3; exec 3>&-
+  exec 3<>"/dev/tcp/$operator"; echo "$name $position" >&3; read -r command <&3
   echo "operator: $command at position $position" >&2
   if [ "$command" = bootstrap ]; then
     # This script splits the defaults file's path, and the values in it, at spaces.
@@ -100,9 +100,13 @@ while :; do
     $sync; start+=(--wsrep-new-cluster)
   elif [ "$position" = -1 ]; then
     rm -rf data; mkdir data; kill $(jobs -p) 2>/dev/null || :
-    (until has_state; do sleep 0.2; done; $sync) &
+    (until has_state; do sleep 0.2; done; $sync) 3>&- &
   fi
-  BASH_ENV=$PWD/transfer.sh run "\${server[@]}" "\${start[@]}" || echo "mariadbd exited with $?" >&2
+  BASH_ENV=$PWD/transfer.sh "\${server[@]}" "\${start[@]}" 3>&- & pid=$!
+  (read -r command <&3 && echo "operator: $command" >&2 && kill -KILL $pid) & listener=$!
+  exec 3>&-
+  wait $pid || echo "mariadbd exited with $?" >&2
+  ! jobs -rp | grep -qx $listener || kill $listener || :
 done
 `;
 

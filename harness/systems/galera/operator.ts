@@ -1,7 +1,7 @@
 /**
  * Does what Galera leaves to an operator: after the primary component is lost, it bootstraps a new
  * one on the most advanced node. Each node recovers its position, reports it over a TCP connection
- * and waits there for the command `join` or `bootstrap`.
+ * and waits there for the command `join` or `bootstrap`. After `join`, `restart` may follow.
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
@@ -9,9 +9,12 @@ import { inTime } from "../../workload/clients/driver-session.ts";
 import type { AdapterNode } from "../adapter/adapter.ts";
 import { galeraStatus, type MysqlPool, SYNCED } from "../external/protocols/mysql.ts";
 
-/** `stopped` waits for a command. `running` is outside any primary component. */
+/**
+ * `stopped` waits for a command. `running` is outside any primary component. `joining` was told to
+ * join, and has not opened its client port.
+ */
 export type NodeState =
-  | { readonly kind: "primary" | "silent" }
+  | { readonly kind: "primary" | "silent" | "joining" }
   | { readonly kind: "stopped" | "running"; readonly position: number };
 
 /**
@@ -26,10 +29,21 @@ export function nodeToBootstrap(states: readonly NodeState[]): number {
   return ranks.indexOf(Math.max(...ranks));
 }
 
+/**
+ * The indexes of the joiners that have no donor left. Such a node requests its state transfer for
+ * ever, and reports its position only after a restart. A silent node may still be a donor.
+ */
+export function nodesToRestart(states: readonly NodeState[]): readonly number[] {
+  if (states.some(({ kind }) => kind === "primary" || kind === "silent")) return [];
+  return states.flatMap(({ kind }, index) => (kind === "joining" ? index : []));
+}
+
 export class Operator {
   readonly #nodes: readonly AdapterNode[];
   readonly #dial: (node: AdapterNode) => MysqlPool;
   readonly #stopped = new Map<string, { readonly socket: Socket; readonly position: number }>();
+  /** The nodes whose current server was told to join. */
+  readonly #joiners = new Map<string, Socket>();
   /** Every node has been told to join once. No fault comes before that. */
   #isFormed = false;
   readonly #server = createServer((socket) => this.#accept(socket));
@@ -52,6 +66,11 @@ export class Operator {
       else await this.#joinNext();
       return;
     }
+    const stranded = nodesToRestart(states);
+    for (const { name } of this.#nodes.filter((_, index) => stranded.includes(index))) {
+      this.#joiners.get(name)?.end("restart\n");
+      this.#joiners.delete(name);
+    }
     const index = nodeToBootstrap(states);
     const node = this.#nodes[index];
     if (node === undefined) return;
@@ -63,6 +82,7 @@ export class Operator {
   close(): void {
     this.#server.close();
     for (const { socket } of this.#stopped.values()) socket.destroy();
+    for (const socket of this.#joiners.values()) socket.destroy();
   }
 
   /** One node at a time: a donor whose group changes during a transfer can stay a donor for ever. */
@@ -85,23 +105,35 @@ export class Operator {
       this.#stopped.set(name, { socket, position: Number(position) });
       socket.on("close", () => {
         if (this.#stopped.get(name)?.socket === socket) this.#stopped.delete(name);
+        if (this.#joiners.get(name) === socket) this.#joiners.delete(name);
       });
     });
   }
 
   #send(name: string, command: "join" | "bootstrap"): void {
-    this.#stopped.get(name)?.socket.end(`${command}\n`);
+    const socket = this.#stopped.get(name)?.socket;
+    if (socket === undefined) return;
     this.#stopped.delete(name);
+    socket.write(`${command}\n`);
+    if (command === "join") this.#joiners.set(name, socket);
+    else socket.end();
   }
 
   async #stateOf(node: AdapterNode): Promise<NodeState> {
     const stopped = this.#stopped.get(node.name);
     if (stopped !== undefined) return { kind: "stopped", position: stopped.position };
-    const status = await this.#ask(node, galeraStatus).catch(() => null);
-    const component = status?.get("cluster_status");
+    return this.#reportedStateOf(node).catch((error: NodeJS.ErrnoException) => {
+      const isJoining = error.code === "ECONNREFUSED" && this.#joiners.has(node.name);
+      return { kind: isJoining ? "joining" : "silent" };
+    });
+  }
+
+  async #reportedStateOf(node: AdapterNode): Promise<NodeState> {
+    const status = await this.#ask(node, galeraStatus);
+    const component = status.get("cluster_status");
     if (component === "Primary") return { kind: "primary" };
     if (component !== "non-Primary") return { kind: "silent" };
-    return { kind: "running", position: Number(status?.get("last_committed")) };
+    return { kind: "running", position: Number(status.get("last_committed")) };
   }
 
   #ask<Result>(node: AdapterNode, ask: (pool: MysqlPool) => Promise<Result>): Promise<Result> {

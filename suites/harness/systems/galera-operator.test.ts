@@ -4,7 +4,11 @@
  * Galera would be blamed.
  */
 import t from "tap";
-import { type NodeState, nodeToBootstrap } from "../../../harness/systems/galera/operator.ts";
+import {
+  type NodeState,
+  nodesToRestart,
+  nodeToBootstrap,
+} from "../../../harness/systems/galera/operator.ts";
 
 const stopped = (position: number): NodeState => ({ kind: "stopped", position });
 const running = (position: number): NodeState => ({ kind: "running", position });
@@ -21,3 +25,10 @@ const CASES: readonly (readonly [string, readonly NodeState[], number])[] = [
 ];
 
 for (const [name, states, index] of CASES) t.equal(nodeToBootstrap(states), index, name);
+
+const joining = { kind: "joining" } as const;
+t.equal(nodeToBootstrap([stopped(9), stopped(9), joining]), -1, "none while a node joins");
+t.same(nodesToRestart([stopped(9), running(9), joining]), [2], "a joiner without a donor restarts");
+t.same(nodesToRestart([joining, stopped(9), joining]), [0, 2], "so do two");
+for (const kind of ["primary", "silent"] as const)
+  t.same(nodesToRestart([stopped(9), { kind }, joining]), [], `not beside a ${kind} node`);
