@@ -11,6 +11,8 @@ import { BIN, needs, problemsOf, userProject } from "./servers.ts";
 interface Expected {
   /** The check that shows the weakness. */
   readonly finding: { readonly name: string; readonly verdict: string; readonly why?: RegExp };
+  /** A check that fails instead, if the weakness shows before `finding` can be judged. */
+  readonly earlier?: { readonly name: string; readonly verdict: "fail"; readonly why: RegExp };
   /** For a bug: the program, a version that has it, and one that does not. */
   readonly versions?: readonly [program: string, weak: string, sound: string];
   readonly tier?: "long";
@@ -41,7 +43,13 @@ const EXPECTED: readonly Expected[] = [
   },
   { finding: LOST, versions: ["nats-server", "2.10.22", "2.10.23"], tier: "long" },
   { finding: { name: "divergence", verdict: "fail" }, versions: CURRENT_NATS, tier: "long" },
-  { finding: { name: "catch-up", verdict: "fail" }, versions: CURRENT_NATS, tier: "long" },
+  {
+    finding: { name: "catch-up", verdict: "fail" },
+    // A replica that lags far is not in sync, and only those that are get compared.
+    earlier: { name: "convergence", verdict: "fail", why: /redundant within/ },
+    versions: CURRENT_NATS,
+    tier: "long",
+  },
   { finding: LOST },
   { finding: { name: "linearizability", verdict: "fail" }, tier: "long" },
 ];
@@ -92,7 +100,7 @@ export async function testGallery(
 ): Promise<void> {
   t.equal(rows.length, EXPECTED.length, "every row has a finding");
   const tests: Promise<unknown>[] = [];
-  for (const [index, { finding, versions, tier = "slow" }] of EXPECTED.entries()) {
+  for (const [index, { finding, earlier, versions, tier = "slow" }] of EXPECTED.entries()) {
     const { title = "", found = "", control = "" } = rows[index] ?? {};
     if (tier !== chosen || !scenarios.test(found)) continue;
     const weak = await setting(found, versions?.[0], versions?.[1]);
@@ -101,7 +109,10 @@ export async function testGallery(
       broken ?? checks.find(({ name }) => name === finding.name) ?? checks[0];
     tests.push(
       t.test(title, weak.options, async (t) => {
-        t.match(checkIn(await runGallery(t, found, weak.path)), finding);
+        const verdict = await runGallery(t, found, weak.path);
+        const early = verdict.checks.find(({ name }) => name === earlier?.name);
+        if (early?.verdict === "fail") t.match(early, earlier);
+        else t.match(checkIn(verdict), finding, "the finding", { checks: verdict.checks });
       }),
       t.test(`its control passes: ${control}`, sound.options, async (t) => {
         const verdict = await runGallery(t, control, sound.path);
