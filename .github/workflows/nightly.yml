@@ -22,7 +22,9 @@ jobs:
           - campaigns
           - clusters
           - combinations
+          - debian
           - experiments
+          - gallery
           - images
           - incidents
           - limits
