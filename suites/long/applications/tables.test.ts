@@ -38,7 +38,7 @@ function copyOf(t: Test, name: string): string {
   return folder;
 }
 
-await t.test("the images build", options, async (t) => {
+await t.test("the images build", { ...options }, async (t) => {
   const path = "ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   await docker("import", "--change", path, archive ?? "", "faultline-applications/root");
   for (const image of IMAGES) {
@@ -49,7 +49,7 @@ await t.test("the images build", options, async (t) => {
 });
 
 for (const { name, cells, control, weak = [] } of APPLICATIONS) {
-  await t.test(`${name} passes its table`, options, async (t) => {
+  await t.test(`${name} passes its table`, { ...options }, async (t) => {
     const folder = copyOf(t, name);
     const ended = await inProject(folder, "run --system compose.yml --workload ./requests.http");
     t.comment(ended.out);
@@ -66,7 +66,7 @@ for (const { name, cells, control, weak = [] } of APPLICATIONS) {
     for (const fault of SLOW_FAULTS) t.not(inColumn(fault).length, 0, `${fault} passes somewhere`);
   });
 
-  await t.test(`${name} loses writes in ${control} with its control`, options, async (t) => {
+  await t.test(`${name} loses writes in ${control} with its control`, { ...options }, async (t) => {
     const folder = copyOf(t, name);
     const command = `run ${control} --system compose.yml,control.yml --workload ./requests.http --workload-option drainMs=20s`;
     const ended = await inProject(folder, command);
@@ -76,6 +76,6 @@ for (const { name, cells, control, weak = [] } of APPLICATIONS) {
   });
 }
 
-await t.test("Miniflux goes on working when a host of its database is killed", options, (t) =>
+await t.test("Miniflux goes on working when a host of its database is killed", { ...options }, (t) =>
   protectsMiniflux(t, copyOf(t, "miniflux")),
 );
