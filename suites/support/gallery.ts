@@ -111,7 +111,8 @@ export async function testGallery(
       t.test(title, weak.options, async (t) => {
         const verdict = await runGallery(t, found, weak.path);
         const early = verdict.checks.find(({ name }) => name === earlier?.name);
-        if (early?.verdict === "fail") t.match(early, earlier);
+        const problems = problemsOf(verdict);
+        if (problems.length === 1 && early?.verdict === "fail") t.match(problems, [earlier]);
         else t.match(checkIn(verdict), finding, "the finding", { checks: verdict.checks });
       }),
       t.test(`its control passes: ${control}`, sound.options, async (t) => {

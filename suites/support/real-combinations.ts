@@ -20,6 +20,8 @@ const LEFT_OUT: Readonly<Record<string, (combination: Combination) => boolean>> 
   "the subject serves no HTTP": ({ subject, workload }) =>
     workload.includes("http") && subject !== HTTP_GUEST,
   "the same line runs in `sim`, and each of its values has a real run": isSimulatedRepeat,
+  "long/scenarios runs the same": ({ command, subject, bed, workload }) =>
+    command === "run" && subject === "--guest kv" && bed === "local" && workload === "",
   "long/limits/limits-laws.test.ts asks the same": ({ command, subject, bed }) =>
     command === "limits" && bed === "local" && /^--system |postgres|redis/.test(subject),
   "the plan takes over ten minutes, and meets two bugs of NATS (docs/guides/bugs-found.md)": ({
@@ -34,6 +36,9 @@ const MAY_FAIL: Readonly<Record<string, readonly string[]>> = {
 };
 
 function isSimulatedRepeat({ command, subject, level, bed, workload }: Combination): boolean {
+  // No other test runs these on real processes.
+  if (command === "random" ? level !== "level2" : command === "limits" && level === "dr")
+    return false;
   const changes = [
     command !== "run",
     subject !== "--guest kv",

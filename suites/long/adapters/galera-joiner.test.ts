@@ -1,4 +1,6 @@
 /** A Galera node that loses the primary component during its join retries for ever. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import { treeOf } from "../../../harness/systems/adapter/process-tree.ts";
@@ -27,4 +29,5 @@ await t.test("the cluster returns after a joiner has lost its donors", options, 
   await donors.heal();
   await cluster.waitFor("redundant", "2m");
   t.same(problemsOf(await cluster.finish()), []);
+  t.match(readFileSync(join(cluster.folder, "c.stderr"), "utf8"), "operator: restart");
 });

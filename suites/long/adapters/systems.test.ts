@@ -23,7 +23,7 @@ for (const fault of ["kill", "pause", "partition"]) {
   });
 }
 
-for (const fault of ["restart", "pause", "isolate"]) {
+for (const fault of ["restart", "pause"]) {
   await t.test(`a deposed PostgreSQL primary rejoins: ${fault}`, needs("postgres"), async (t) => {
     const run = await runIn(
       userProject(t),

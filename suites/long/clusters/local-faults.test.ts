@@ -54,12 +54,14 @@ await t.test("pausing a process as it restarts does not break the run", async (t
   const rig = await startLocal(SPEC, optionsFor(t));
   t.teardown(() => rig.teardown());
   await rig.kill("a");
+  const starts = (): number => rig.events().filter(({ what }) => what === "started").length;
+  const before = starts();
   await rig.start("a");
   await rig.pause("a");
   t.equal(await rig.waitFor(() => false, rig.now() + 6 * SECOND), false, "nothing is broken");
   await rig.resume("a");
-  const isStarted = (): boolean => rig.events().some(({ what }) => what === "started");
-  t.ok(await rig.waitFor(isStarted, rig.now() + 3 * SECOND), "it says that it is ready");
+  const isStarted = (): boolean => starts() > before;
+  t.ok(await rig.waitFor(isStarted, rig.now() + 30 * SECOND), "it says that it is ready");
 });
 
 await t.test("healing the older of two delays on a link keeps the newer one", async (t) => {

@@ -126,9 +126,12 @@ async function inTurns<Item>(
   await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
+let secret = "";
+
 await t.test("unauthenticated peers change nothing", async (t) => {
   const cluster = await startCluster({ name: "hostile", out, seed: 11 });
   t.teardown(() => cluster.close());
+  secret = readFileSync(join(cluster.folder, ".private/secret"), "utf8");
   await cluster.load("short");
   const number = Number(cluster.clients[0]?.address.split(".")[1]);
   const targets = listeningIn(number).filter((at) => !NOT_GUARDED.has(at.split(":")[1] ?? ""));
@@ -197,5 +200,6 @@ await t.test("no record holds the secret", (t) => {
     .map((file) => readFileSync(join(runs, name, file), "utf8"))
     .join("\n");
   t.notMatch(text, /"secret"/);
+  t.notOk(text.includes(secret));
   t.end();
 });

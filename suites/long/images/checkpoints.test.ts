@@ -9,6 +9,7 @@ import type { Cluster } from "../../../chaos/index.ts";
 import { faultline } from "../../support/command.ts";
 import { freePort } from "../../support/guest.ts";
 import { BIN, nodeIn, userProject } from "../../support/servers.ts";
+import { violationsIn } from "../../support/sweeps.ts";
 import {
   addressOf,
   bootsOf,
@@ -153,6 +154,7 @@ await t.test("control: a host that releases replies early loses numbers", NEEDS,
 await t.test("limits measures the image, and calls its times emulated", NEEDS, async (t) => {
   const words = `limits --level 3 --rtt 40ms --guest ./redis.qcow2 ${IMAGE_OPTIONS}`.split(" ");
   const stdout = await nodeIn(cwd, BIN, ...words, "--objective", "write p50 < 500ms");
+  t.same(violationsIn(cwd), []);
   t.match(stdout, /round trips, emulated/);
   t.match(stdout, /checkpointing, not lockstep/);
 });

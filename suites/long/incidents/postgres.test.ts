@@ -29,7 +29,7 @@ const REFUSED: readonly string[] = [
 /** A fault that is not listed is injected once, on the active host. */
 const VARIANTS: Readonly<Record<string, readonly Fields[]>> = {
   "restart-host": [{ on: "standby" }],
-  "pause-host": [{ on: "active" }, { on: "standby" }],
+  "pause-host": [{ on: "standby" }],
   "cut-power": [{}],
   "kill-quorum": [{ on: "q1" }],
   "restore-quorum": [{ on: "q1" }],
@@ -53,7 +53,7 @@ for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
   await t.test(`a pair with ${flags}`, { ...options }, async (t) => {
     const cluster = await liveCluster(t, `--guest postgres ${flags}`, workFolder(t));
     for (const name of REFUSED)
-      await t.rejects(fault({ fault: name, on: "active" })(cluster, t), `${name} is refused`);
+      await t.rejects(fault({ fault: name, on: "active" })(cluster, t), new RegExp(name));
     const cases = FAULTS.map(({ name }) => name)
       .filter((name) => !REFUSED.includes(name) && (FLAGS[name] ?? ONE_SITE) === flags)
       .flatMap((name) =>

@@ -6,6 +6,7 @@ import { startCluster } from "../../../chaos/index.ts";
 import { faultline } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { GUESTBOOK } from "../../support/protected-stack.ts";
+import { latestVerdict } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
 t.setTimeout(2 * options.timeout);
@@ -30,6 +31,7 @@ await t.test("run fails with fsync=off, and records no secret", { ...options }, 
     .ended;
   t.comment(stdout, stderr);
   t.equal(exitCode, 1);
+  t.ok(latestVerdict(cwd).lost.acknowledged > 0, "writes are lost");
   const folder = join(cwd, ".faultline/runs/latest");
   const record = readdirSync(folder)
     .map((name) => readFileSync(join(folder, name), "utf8"))

@@ -106,7 +106,7 @@ await t.test("no storm violates an invariant or loses an acknowledged write", as
   const marks = new Set<string>();
   for (const seed of SEEDS) {
     const rig = await storm(seed);
-    const failed = judge(rig).filter(({ verdict }) => verdict === "fail");
+    const failed = judge(rig).filter(({ verdict }) => verdict !== "pass");
     t.same(failed, [], `seed ${seed}`);
     for (const mark of rig.marks.keys()) marks.add(mark);
   }

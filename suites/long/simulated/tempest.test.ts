@@ -48,7 +48,7 @@ function check({ rig, isRedundant, wasSplit }: Tempest): readonly CheckResult[] 
 await t.test("seeds that once failed", async (t) => {
   for (const [seed, found] of ONCE_FAILED) {
     const tempest = await runTempest(seed);
-    const failed = check(tempest).filter(({ verdict }) => verdict === "fail");
+    const failed = check(tempest).filter(({ verdict }) => verdict !== "pass");
     t.same(failed, [], `seed ${seed}: ${found}`, { log: tempest.log });
     t.ok(tempest.isRedundant, `seed ${seed}: redundant again`, { log: tempest.log });
   }
@@ -58,7 +58,7 @@ await t.test("a dozen tempests", async (t) => {
   const marks = new Set<string>();
   for (const seed of FRESH) {
     const tempest = await runTempest(seed);
-    const failed = check(tempest).filter(({ verdict }) => verdict === "fail");
+    const failed = check(tempest).filter(({ verdict }) => verdict !== "pass");
     t.same(failed, [], `seed ${seed}`, { log: tempest.log });
     t.ok(tempest.isRedundant, `seed ${seed}: redundant again`, { log: tempest.log });
     for (const mark of tempest.rig.marks.keys()) marks.add(mark);
