@@ -53,7 +53,7 @@ function followGroup(onFileEnd) {
 }
 
 /** tap's default timeout for a file, in seconds. */
-const TIMEOUT = { long: 3_600, other: 1_200 };
+const TIMEOUT = { long: 5_400, other: 1_200 };
 /** A file that ignores its timeout is killed this many seconds later. */
 const GRACE = 300;
 

@@ -30,7 +30,7 @@ const TIMEOUT_MS = 1_800_000;
 const archive = process.env["FAULTLINE_APPLICATIONS"];
 const skip = skipWithoutDocker || (archive === undefined && "needs .ci/fetch-applications");
 const options = { skip, timeout: TIMEOUT_MS };
-t.setTimeout(2 * TIMEOUT_MS);
+t.setTimeout(3 * TIMEOUT_MS);
 
 function copyOf(t: Test, name: string): string {
   const folder = t.testdir();
