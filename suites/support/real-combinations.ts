@@ -99,6 +99,7 @@ async function testOne(t: Test, combination: Combination, cwd: string): Promise<
 export async function testCombinations(
   t: Test,
   commands: readonly Combination["command"][],
+  isChosen: (subject: string) => boolean = () => true,
 ): Promise<void> {
   t.setTimeout(3_600_000);
   const cwd = userProject(t);
@@ -112,6 +113,7 @@ export async function testCombinations(
   for (const combination of combinations()) {
     const { line, bed, command, reasons } = combination;
     if (!commands.includes(command) || bed === "sim" || reasons.length > 0) continue;
+    if (!isChosen(combination.subject)) continue;
     const [why] = Object.entries(LEFT_OUT).find(([, applies]) => applies(combination)) ?? [];
     const options = { skip: whySkipped(combination), timeout: 900_000 };
     if (why === undefined) await t.test(line, options, (t) => testOne(t, combination, cwd));

@@ -1,5 +1,5 @@
-/** A random plan passes with each guest, system and real bed. */
+/** A random plan passes with each guest, system and real bed. Galera's is in part `adapters`. */
 import t from "tap";
 import { testCombinations } from "../../support/real-combinations.ts";
 
-await testCombinations(t, ["random"]);
+await testCombinations(t, ["random"], (subject) => subject !== "--system galera");
