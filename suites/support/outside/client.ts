@@ -50,6 +50,8 @@ export const toCounter: Connect = ({ address: host, port }) => {
 /** Writes one value after another, and connects again after an error. */
 export class OutsideClient {
   readonly #acknowledgedAt: number[] = [];
+  /** How long each write took, with its login, by the time of its reply. */
+  readonly writeMs = new Map<number, number>();
   #connection: ReturnType<Connect> | undefined;
   #isStopped = false;
 
@@ -80,8 +82,11 @@ export class OutsideClient {
       const connection = this.#connection ?? open();
       this.#connection = connection;
       try {
+        const sentAt = performance.now();
         await connection.write();
-        this.#acknowledgedAt.push(performance.now());
+        const repliedAt = performance.now();
+        this.#acknowledgedAt.push(repliedAt);
+        this.writeMs.set(repliedAt, Math.round(repliedAt - sentAt));
       } catch {
         connection.close();
         this.#connection = undefined;

@@ -107,7 +107,8 @@ async function compare(
     // If the `up` process itself was stalled, it states only a lower bound.
     const isBound = worst?.isPartial === true;
     const stated = `${isBound ? "at least " : ""}${Math.round(downtimeOf(worst))} ± ${worst?.resolutionMs} ms`;
-    const title = `site ${site}: the client waited ${lengthOf(gap)} ± ${ownMs} ms; reported ${stated}`;
+    const lastMs = clients[index]?.writeMs.get(gap.to);
+    const title = `site ${site}: the client waited ${lengthOf(gap)} ± ${ownMs} ms, ${lastMs} in its last attempt; reported ${stated}`;
     const excessMs = downtimeOf(worst) - lengthOf(gap);
     t.ok((isBound ? excessMs : Math.abs(excessMs)) <= rangeMs, title, { incidents });
     return rangeMs;
