@@ -52,8 +52,10 @@ const FLAGS: Readonly<Record<string, string>> = {
 for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
   await t.test(`a pair with ${flags}`, { ...options }, async (t) => {
     const cluster = await liveCluster(t, `--guest postgres ${flags}`, workFolder(t));
-    for (const name of REFUSED)
-      await t.rejects(fault({ fault: name, on: "active" })(cluster, t), new RegExp(name));
+    for (const name of REFUSED) {
+      const reason = name === "memory-bitflip" ? /no VM in memory/ : new RegExp(name);
+      await t.rejects(fault({ fault: name, on: "active" })(cluster, t), reason);
+    }
     const cases = FAULTS.map(({ name }) => name)
       .filter((name) => !REFUSED.includes(name) && (FLAGS[name] ?? ONE_SITE) === flags)
       .flatMap((name) =>
