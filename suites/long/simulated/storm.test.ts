@@ -106,9 +106,9 @@ await t.test("no storm violates an invariant or loses an acknowledged write", as
   const marks = new Set<string>();
   for (const seed of SEEDS) {
     const rig = await storm(seed);
-    const peeks = rig.topology.hosts.map((host) => rig.peek(host));
+    const isServed = rig.hosts().some(({ alive, runs, suspended }) => alive && runs && !suspended);
     // Without service, no write can be read back.
-    const unreadable = peeks.some((peek) => peek?.runs && !peek.suspended) ? "" : "durability";
+    const unreadable = isServed ? "" : "durability";
     const failed = judge(rig).filter(({ name, verdict }) =>
       name === unreadable ? verdict === "fail" : verdict !== "pass",
     );
