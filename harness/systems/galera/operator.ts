@@ -122,8 +122,9 @@ export class Operator {
   async #stateOf(node: AdapterNode): Promise<NodeState> {
     const stopped = this.#stopped.get(node.name);
     if (stopped !== undefined) return { kind: "stopped", position: stopped.position };
-    return this.#reportedStateOf(node).catch((error: NodeJS.ErrnoException) => {
-      const isJoining = error.code === "ECONNREFUSED" && this.#joiners.has(node.name);
+    return this.#reportedStateOf(node).catch((error: unknown) => {
+      const { code } = error as NodeJS.ErrnoException;
+      const isJoining = code === "ECONNREFUSED" && this.#joiners.has(node.name);
       return { kind: isJoining ? "joining" : "silent" };
     });
   }

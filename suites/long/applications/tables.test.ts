@@ -76,6 +76,8 @@ for (const { name, cells, control, weak = [] } of APPLICATIONS) {
   });
 }
 
-await t.test("Miniflux goes on working when a host of its database is killed", { ...options }, (t) =>
-  protectsMiniflux(t, copyOf(t, "miniflux")),
+await t.test(
+  "Miniflux goes on working when a host of its database is killed",
+  { ...options },
+  (t) => protectsMiniflux(t, copyOf(t, "miniflux")),
 );
