@@ -213,6 +213,10 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
   {
     name: "machine checksums are assumed to match",
     rule: "divergence",
+    beyondPlans: {
+      why: "A flip that no host detects counts as a fault without effect, so the run is undecided",
+      suite: "suites/node/core/pair/lockstep/mismatch.test.ts",
+    },
     edits: [
       {
         file: SUMS,
