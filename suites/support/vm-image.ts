@@ -70,4 +70,5 @@ export function writeScenario(cwd: string, name: string, ...steps: readonly stri
   return name;
 }
 
-export const KILL = "{ atMs: 0, fault: restart-host, on: active, forMs: 1s }";
+/** It outlasts the failure timeout, so that the VM boots from the other copy. */
+export const KILL = "{ atMs: 0, fault: restart-host, on: active, forMs: 3s }";

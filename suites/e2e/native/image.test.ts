@@ -44,6 +44,8 @@ await t.test("Redis in the VM loses nothing if it syncs every write", NEEDS, asy
     String(run.system?.warnings).includes("emulation"),
     !run.system?.version?.includes("KVM"),
   );
-  t.match(readFileSync(join(cwd, ".faultline/runs/latest/a.guest.log"), "utf8"), "Ready to accept");
+  // The seed picks the first active host.
+  const log = join(cwd, `.faultline/runs/latest/${run.recovery[0]?.target}.guest.log`);
+  t.match(readFileSync(log, "utf8"), "Ready to accept");
   t.equal(digest(), before, "the image is unchanged");
 });
