@@ -1,4 +1,5 @@
 # The pair switches to the other A-link after one failure timeout, without failover or resync.
+# A session may start on either link, so each is blackholed in turn.
 name: level2/blackhole-alink
 title: The A-link that carries the mirror is blackholed
 level: 2
@@ -12,6 +13,10 @@ steps:
     fault: blackhole-link
     on: a>b/alink0
     forMs: { from: 1000, to: 3000 }
+  - when: { after: healed, plusMs: 2s }
+    fault: blackhole-link
+    on: a>b/alink1
+    forMs: 1s
 converge: duplex
 budget: inside
 expect:

@@ -1,4 +1,5 @@
 # The log resumes over the other A-link from the standby's last entry.
+# A session may start on either link, so each is blackholed in turn.
 name: level3/blackhole-alink
 title: The A-link that carries the log is blackholed
 level: 3
@@ -12,6 +13,10 @@ steps:
     fault: blackhole-link
     on: a>b/alink0
     forMs: { from: 1000, to: 3000 }
+  - when: { after: healed, plusMs: 2s }
+    fault: blackhole-link
+    on: a>b/alink1
+    forMs: 1s
 converge: duplex
 budget: inside
 expect:
