@@ -12,6 +12,8 @@ import * as v from "valibot";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import type { BedName } from "../../../chaos/plan/choices.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import { readEvents } from "../../../harness/record/reader.ts";
 import { watchMachine } from "../../../harness/support/machine.ts";
 import { wasStarved } from "../../../harness/support/starvation.ts";
 import { untimedCopy } from "../../support/untimed.ts";
@@ -24,6 +26,8 @@ const SEEDS = [1, 2];
  */
 const MODEL_ERROR = { median: 60, each: 300 } as const;
 const FIGURES_MIN = 10;
+/** By default `local` has five times the simulator's load. */
+const CLIENTS = { count: 4, thinkMs: 100 };
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = mkdtempSync(join(tmpdir(), "faultline-same-"));
@@ -36,9 +40,23 @@ const VERDICT = v.object({
   recovery: v.array(v.object({ interruptionMs: v.nullable(v.number()) })),
 });
 
-async function run(name: string, seed: number, bed: BedName) {
+/**
+ * For how long no host ran after the latest run's power loss, or 0 without one. That includes the
+ * start of Node, which the simulator does not model.
+ */
+function withoutHostMs(): number {
+  const { lines } = readEvents(join(out, "runs/latest/events.ndjson"));
+  const cutAt = eventsNamed(lines, "fault").find(({ fault }) => fault === "cut-power")?.atInjectUs;
+  if (cutAt === undefined) return 0;
+  const starts = eventsNamed(lines, "page").filter(
+    ({ why, at }) => why === "started" && at > cutAt,
+  );
+  return (Math.min(...starts.map(({ at }) => at)) - cutAt) / 1_000;
+}
+
+async function run(name: string, seed: number, bed: BedName, fields = {}) {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const file = untimedCopy(name, out);
+  const file = untimedCopy(name, out, { clients: CLIENTS, ...fields });
   const args = ["run", file, "--seed", String(seed), "--bed", bed, "--workload", "short"];
   const { stdout, stderr } = await execa(process.execPath, [BIN, ...args, "--json", "--out", out], {
     ...{ env, extendEnv: false, reject: false, stdin: "ignore", timeout: 120_000 },
@@ -46,10 +64,12 @@ async function run(name: string, seed: number, bed: BedName) {
   if (stdout === "") throw new Error(`${args.join(" ")} said nothing: ${stderr.slice(-500)}`);
   const { verdict, checks, recovery } = v.parse(VERDICT, JSON.parse(stdout));
   const bad = checks.filter((check) => check.verdict !== "pass");
+  const downtimesMs = recovery.flatMap(({ interruptionMs }) => interruptionMs ?? []);
   return {
     verdict,
     said: bad.map((check) => `${check.name}: ${check.why}`).join("; "),
-    interruption: recovery[0]?.interruptionMs ?? null,
+    interruption:
+      downtimesMs.length === 0 ? null : Math.round(Math.max(...downtimesMs) - withoutHostMs()),
   };
 }
 
@@ -86,4 +106,11 @@ await t.test("the downtimes agree within the model's error", { skip }, (t) => {
   t.ok(Math.abs(median) <= MODEL_ERROR.median, `median error ${median} ms`);
   t.ok(worst <= MODEL_ERROR.each, `worst error ${worst} ms`);
   t.end();
+});
+
+await t.test("control: hosts with a longer lease disagree after a power loss", async (t) => {
+  const sim = await run("power/both-at-once", 2, "sim");
+  const local = await run("power/both-at-once", 2, "local", { topology: { failureTimeout: "1s" } });
+  const error = (local.interruption ?? Number.NaN) - (sim.interruption ?? Number.NaN);
+  t.ok(error > MODEL_ERROR.each, `error ${error} ms`);
 });
