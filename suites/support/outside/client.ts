@@ -9,7 +9,12 @@ interface Address {
   readonly port: number;
 }
 
-export type Connect = (at: Address) => { write(): Promise<unknown>; close(): void };
+export type Connect = (at: Address) => {
+  /** Resolves at the server's reply, if the protocol has a login. */
+  readonly login?: Promise<unknown>;
+  write(): Promise<unknown>;
+  close(): void;
+};
 
 export interface Span {
   readonly from: number;
@@ -21,12 +26,12 @@ const UNDEFINED_TABLE = "42P01";
 
 export const toPostgres: Connect = ({ address: host, port }) => {
   const client = new pg.Client({ host, port, user: "postgres" }).on("error", () => undefined);
-  const ready = client.connect();
   // Not on each connection, where reading the cold catalog would count as downtime.
   const createTable = (error: pg.DatabaseError): Promise<unknown> =>
     error.code === UNDEFINED_TABLE ? client.query("CREATE TABLE t (n int)") : Promise.reject(error);
   return {
-    write: () => ready.then(() => client.query("INSERT INTO t VALUES (1)").catch(createTable)),
+    login: client.connect(),
+    write: () => client.query("INSERT INTO t VALUES (1)").catch(createTable),
     close: () => void client.end(),
   };
 };
@@ -50,8 +55,7 @@ export const toCounter: Connect = ({ address: host, port }) => {
 /** Writes one value after another, and connects again after an error. */
 export class OutsideClient {
   readonly #acknowledgedAt: number[] = [];
-  /** How long each write took, with its login, by the time of its reply. */
-  readonly writeMs = new Map<number, number>();
+  readonly #loggedInAt: number[] = [];
   #connection: ReturnType<Connect> | undefined;
   #isStopped = false;
 
@@ -72,6 +76,11 @@ export class OutsideClient {
       .reduce((longest, gap) => (gap.to - gap.from > longest.to - longest.from ? gap : longest));
   }
 
+  /** The part of a gap before its last login, or all of it if it has none. */
+  untilLogin({ from, to }: Span): Span {
+    return { from, to: this.#loggedInAt.findLast((at) => at > from && at < to) ?? to };
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#connection?.close();
@@ -79,14 +88,13 @@ export class OutsideClient {
 
   async #run(open: () => ReturnType<Connect>): Promise<void> {
     while (!this.#isStopped) {
+      const isNew = this.#connection === undefined;
       const connection = this.#connection ?? open();
       this.#connection = connection;
       try {
-        const sentAt = performance.now();
+        if (isNew) await connection.login?.then(() => this.#loggedInAt.push(performance.now()));
         await connection.write();
-        const repliedAt = performance.now();
-        this.#acknowledgedAt.push(repliedAt);
-        this.writeMs.set(repliedAt, Math.round(repliedAt - sentAt));
+        this.#acknowledgedAt.push(performance.now());
       } catch {
         connection.close();
         this.#connection = undefined;

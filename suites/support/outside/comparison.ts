@@ -99,6 +99,7 @@ async function compare(
   const polls = await pollDuring(recovery, health);
   const incidents = (await recovery).incidents?.slice(earlier.length) ?? [];
   const gaps = clients.map((client) => client.longestGapSince(startedAt));
+  const silences = clients.map((client) => client.untilLogin(client.longestGapSince(startedAt)));
   const rangesMs = gaps.map((gap, index) => {
     const site = SITES[index] ?? "";
     const downtimeOf = (incident?: Incident): number => incident?.downtimeBySiteMs[site] ?? NaN;
@@ -107,10 +108,12 @@ async function compare(
     // If the `up` process itself was stalled, it states only a lower bound.
     const isBound = worst?.isPartial === true;
     const stated = `${isBound ? "at least " : ""}${Math.round(downtimeOf(worst))} ± ${worst?.resolutionMs} ms`;
-    const lastMs = clients[index]?.writeMs.get(gap.to);
-    const title = `site ${site}: the client waited ${lengthOf(gap)} ± ${ownMs} ms, ${lastMs} in its last attempt; reported ${stated}`;
-    const excessMs = downtimeOf(worst) - lengthOf(gap);
-    t.ok((isBound ? excessMs : Math.abs(excessMs)) <= rangeMs, title, { incidents });
+    // Downtime ends when the guest replies and its disk does not stall. The client's login proves
+    // the first, and its write the second. Between them the guest also fills its caches.
+    const leastMs = lengthOf(silences[index] ?? gap);
+    const title = `site ${site}: the client waited ${leastMs} to ${lengthOf(gap)} ± ${ownMs} ms; reported ${stated}`;
+    const isLongEnough = isBound || downtimeOf(worst) >= leastMs - rangeMs;
+    t.ok(isLongEnough && downtimeOf(worst) <= lengthOf(gap) + rangeMs, title, { incidents });
     return rangeMs;
   });
   if (gaps.some((gap) => lengthOf(gap) < OUTAGE_MIN_MS)) {
@@ -126,7 +129,7 @@ async function compare(
   }
   const rangeMs = Math.max(...rangesMs);
   const from = Math.max(...gaps.map((gap) => gap.from)) + SILENCE_MS + POLL_MS + rangeMs;
-  const to = Math.min(...gaps.map((gap) => gap.to)) - rangeMs;
+  const to = Math.min(...silences.map((silence) => silence.to)) - rangeMs;
   const during = polls.filter((poll) => poll.from > from && poll.to < to);
   if (during.length > 0)
     t.same(
