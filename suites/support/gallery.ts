@@ -42,7 +42,11 @@ const EXPECTED: readonly Expected[] = [
     tier: "long",
   },
   { finding: LOST, versions: ["nats-server", "2.10.22", "2.10.23"], tier: "long" },
-  { finding: { name: "divergence", verdict: "fail" }, versions: CURRENT_NATS, tier: "long" },
+  {
+    finding: { name: "divergence", verdict: "fail", why: /^c has diverged/ },
+    versions: CURRENT_NATS,
+    tier: "long",
+  },
   {
     finding: { name: "catch-up", verdict: "fail" },
     // A replica that lags far is not in sync, and only those that are get compared.

@@ -11,6 +11,7 @@ import { faultline } from "./command.ts";
 import { skipWithoutDocker } from "./docker.ts";
 import { needsMount } from "./native.ts";
 import { needs, userProject } from "./servers.ts";
+import { answerIn } from "./sweeps.ts";
 import { BOOT_MS, buildRedisImage, needsImage } from "./vm-image.ts";
 
 const FAILED = 1;
@@ -24,6 +25,22 @@ const LEFT_OUT: Readonly<Record<string, (combination: Combination) => boolean>> 
     command === "run" && subject === "--guest kv" && bed === "local" && workload === "",
   "long/limits/limits-laws.test.ts asks the same": ({ command, subject, bed }) =>
     command === "limits" && bed === "local" && /^--system |postgres|redis/.test(subject),
+  "a random plan runs the same with more faults, and `compare` with this one": (it) =>
+    it.command === "run" &&
+    it.level === "level2" &&
+    it.workload === "" &&
+    !/sqlite|wasm|nats/.test(it.subject),
+  "e2e/compose/bed.test.ts runs the same at full size": ({ command, level, bed }) =>
+    bed === "compose" && (command === "limits" || level === "level1" || level === "level3"),
+  "e2e/native/guests.test.ts and e2e/workload/servers.test.ts run the same": ({
+    command,
+    subject,
+    workload,
+  }) => command === "run" && subject.endsWith("postgres") && workload === "bank",
+  "the guest `redis` runs this workload with the same client": ({ subject, workload }) =>
+    subject.endsWith(".qcow2") && workload === "list",
+  "long/incidents starts the same cluster": ({ command, subject }) =>
+    command === "up" && /--guest postgres|qcow2/.test(subject),
   "the plan takes over ten minutes, and meets two bugs of NATS (docs/guides/bugs-found.md)": ({
     command,
     subject,
@@ -89,6 +106,7 @@ async function testOne(t: Test, combination: Combination, cwd: string): Promise<
   const allowed = MAY_FAIL[subject];
   if (exitCode !== FAILED || allowed === undefined) {
     t.equal(exitCode, 0, "exit status", { stdout, stderr });
+    if (command === "limits") t.equal(answerIn(cwd), "yes", "the answer", { stdout });
     return;
   }
   const problems = problemsIn(out);

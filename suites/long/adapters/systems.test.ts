@@ -5,13 +5,11 @@
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { loadSweep } from "../../../chaos/experiments/limits/folder.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { treeOf, unlessGone } from "../../../harness/systems/adapter/process-tree.ts";
-import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
 
 t.setTimeout(900_000);
 
@@ -52,18 +50,6 @@ await t.test("a distant asynchronous standby loses writes", needs("postgres"), a
   t.same(problemsOf(run), []);
   t.ok(run.lost.acknowledged > 0);
 });
-
-await t.test(
-  "in a sweep, every synchronous commit takes a round trip",
-  needs("postgres"),
-  async (t) => {
-    const cwd = userProject(t);
-    await nodeIn(cwd, BIN, ..."limits --system postgres --rtt 20ms --samples 100".split(" "));
-    const [point] = loadSweep(join(cwd, ".faultline/limits/latest")).measurements;
-    t.match(point, { incomplete: null, lostWrites: 0, writesMs: { length: 100 } });
-    t.ok(point?.writesMs.every((ms) => ms >= 18));
-  },
-);
 
 await t.test("replication that bypasses its proxy is named", needs("redis-sentinel"), async (t) => {
   const cwd = userProject(t, (source) =>

@@ -17,6 +17,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = realpathSync(mkdtempSync(join(tmpdir(), "faultline-surroundings-")));
@@ -85,7 +86,11 @@ for (const moment of ["starting", "load:", "kill-host of"]) {
 
 await t.test("five runs at once do not interfere", async (t) => {
   const runs = [1, 2, 3, 4, 5].map((seed) =>
-    execa(process.execPath, [BIN, ...ARGS, "--seed", String(seed), "--out", out], OPTIONS),
+    execa(
+      process.execPath,
+      [BIN, ...ARGS, "--seed", String(seed), "--out", out, "--json"],
+      OPTIONS,
+    ),
   );
   const clusters: number[] = [];
   for (const run of runs) {
@@ -93,6 +98,13 @@ await t.test("five runs at once do not interfere", async (t) => {
     // Five clusters on a small machine may be too slow to measure, which gives `unknown` (status
     // 2). None may fail, or end with an error of the harness.
     t.ok(exitCode === 0 || exitCode === 2, `${stdout.slice(0, 1_500)}\n${stderr.slice(-500)}`);
+    const { checks } = JSON.parse(stdout) as VerdictDocument;
+    for (const name of ["linearizability", "durability", "divergence", "one-runner"])
+      t.has(
+        checks.find((check) => check.name === name),
+        { verdict: "pass" },
+        name,
+      );
     clusters.push(Number(/cluster (\d+): starting/.exec(stderr)?.[1]));
   }
   t.equal(new Set(clusters).size, runs.length, `addresses of their own: ${clusters.join(", ")}`);

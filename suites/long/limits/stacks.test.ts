@@ -18,6 +18,7 @@ await t.test("five queries add five round trips to a request", options, async (t
     "limits --system ./docker-compose.yml --site a=app --site b=db --rtt 4,44 --samples 40",
     ...["--workload", "http://app:8080/orders", "--objective", "request p50 < 500ms"],
   );
+  t.equal(ran.status, 0, "the question is decided, and no safety check fails", ran);
   const stored = readFileSync(join(dir, ".faultline/limits/latest/sweep.json"), "utf8");
   const { measurements } = JSON.parse(stored) as Sweep;
   // Other work on the machine disturbs the fastest request least.
@@ -42,6 +43,7 @@ await t.test("a new connection costs a round trip, and loss drops packets", opti
     "limits --system ./compose.yml --site a=app --site b=store --rtt 100 --points 2 --loss 5%",
     ...["--samples", "40", "--workload", "http://app:8080/", "--objective", "request p50 < 5s"],
   );
+  t.equal(ran.status, 0, "the question is decided, and no safety check fails", ran);
   const stored = readFileSync(join(dir, ".faultline/limits/latest/sweep.json"), "utf8");
   const [point] = (JSON.parse(stored) as Sweep).measurements;
   const times = point?.requests?.ms ?? [];

@@ -15,7 +15,8 @@ await t.test("a correct shop passes every cell", options, async (t) => {
 });
 
 await t.test("a shop that replies before it stores loses orders", options, async (t) => {
-  const { summary, stdout } = await runShopTable(2, true);
+  // The shop has no queue. long/stacks/your-application.test.ts waits for one as by default.
+  const { summary, stdout } = await runShopTable(2, true, "--workload-option", "drainMs=3s");
   t.equal(summary.verdict, "fail");
   t.match(stdout, /^FAIL {2}\w+\/store1: [\d,]+ acknowledged writes lost/);
 });

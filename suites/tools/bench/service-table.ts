@@ -62,7 +62,7 @@ function composeFile(count: number, isLossy: boolean): string {
 }
 
 /** Runs the quick columns, with its HTML report, on a shop and its stores. */
-export async function runShopTable(services: number, isLossy: boolean) {
+export async function runShopTable(services: number, isLossy: boolean, ...moreFlags: string[]) {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-"));
   try {
     writeFileSync(join(cwd, "compose.yml"), composeFile(services, isLossy));
@@ -72,7 +72,7 @@ export async function runShopTable(services: number, isLossy: boolean) {
     const flags = "--system compose.yml --workload ./requests.http --reporter html".split(" ");
     const args = [PEAK, join(packageRoot(), "harness/cli/bin.js"), "run", ...cells, ...flags];
     const env = { NODE_OPTIONS: undefined };
-    const { stdout, stderr, durationMs } = await execa(process.execPath, args, {
+    const { stdout, stderr, durationMs } = await execa(process.execPath, [...args, ...moreFlags], {
       cwd,
       env,
       reject: false,
