@@ -1,7 +1,7 @@
 /**
  * An adapter is a module that starts and queries a third-party server. These tests run the adapters
- * on real etcd, PostgreSQL and Redis. They cover known results, a primary that rejoins, latency
- * sweeps, traffic that bypasses the fault proxy, and cleaning up.
+ * on real etcd, PostgreSQL and Redis. They cover known results, a primary that rejoins,
+ * traffic that bypasses the fault proxy, and cleaning up.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
