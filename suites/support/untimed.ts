@@ -8,12 +8,12 @@ import { parseDocument } from "yaml";
  * one. The simulator enforces it. Two files bound real downtime instead, alone and over many faults:
  * e2e/failover/recovery-time.test.ts in CI, and long/scenarios/same-plans.test.ts nightly.
  *
- * @param fields replace those of the scenario
+ * @param fields replace those of the scenario, by paths such as `topology.quorum`
  */
 export function untimedCopy(scenario: string, folder: string, fields: object = {}): string {
   const document = parseDocument(readFileSync(`chaos/scenarios/${scenario}.yaml`, "utf8"));
   if (document.has("expect")) document.deleteIn(["expect", "interruptionMaxMs"]);
-  for (const [name, value] of Object.entries(fields)) document.set(name, value);
+  for (const [name, value] of Object.entries(fields)) document.setIn(name.split("."), value);
   const path = join(folder, `${basename(scenario)}.yaml`);
   writeFileSync(path, String(document));
   return path;

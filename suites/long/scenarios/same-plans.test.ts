@@ -1,13 +1,13 @@
 /**
  * The simulator agrees with real processes: the same fault plans give the same verdicts and
  * downtimes, within the model's error (docs/internals/simulator.md, "Agreement with real
- * processes"). Two plans of each of ten scenarios run in both test beds, `sim` and `local`.
+ * processes"). Ten scenarios run with two failure timeouts in both test beds, `sim` and `local`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import t from "tap";
+import t, { type Test } from "tap";
 import * as v from "valibot";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import type { BedName } from "../../../chaos/plan/choices.ts";
@@ -19,13 +19,14 @@ import { wasStarved } from "../../../harness/support/starvation.ts";
 import { untimedCopy } from "../../support/untimed.ts";
 import { COMPARED_SCENARIOS } from "./compared.ts";
 
-const SEEDS = [1, 2];
+const SEED = 2;
+const TIMEOUT_MS = 200;
 /**
- * Bounds on the difference in downtime between `local` and `sim`, in milliseconds: for the median
- * and for each plan (docs/internals/simulator.md).
+ * Bounds on the difference in downtime between `local` and `sim`, in milliseconds: for each plan,
+ * and for its median growth when the failure timeout doubles. The machine's CPU time, which the
+ * simulator lacks, cancels in the growth.
  */
-const MODEL_ERROR = { median: 60, each: 300 } as const;
-const FIGURES_MIN = 10;
+const MODEL_ERROR = { each: 300, growth: 60 } as const;
 /** By default `local` has five times the simulator's load. */
 const CLIENTS = { count: 4, thinkMs: 100 };
 
@@ -54,10 +55,10 @@ function withoutHostMs(): number {
   return (Math.min(...starts.map(({ at }) => at)) - cutAt) / 1_000;
 }
 
-async function run(name: string, seed: number, bed: BedName, fields = {}) {
+async function run(name: string, bed: BedName, timeoutMs: number) {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const file = untimedCopy(name, out, { clients: CLIENTS, ...fields });
-  const args = ["run", file, "--seed", String(seed), "--bed", bed, "--workload", "short"];
+  const file = untimedCopy(name, out, { clients: CLIENTS, "topology.failureTimeout": timeoutMs });
+  const args = ["run", file, "--seed", String(SEED), "--bed", bed, "--workload", "short"];
   const { stdout, stderr } = await execa(process.execPath, [BIN, ...args, "--json", "--out", out], {
     ...{ env, extendEnv: false, reject: false, stdin: "ignore", timeout: 120_000 },
   });
@@ -69,48 +70,54 @@ async function run(name: string, seed: number, bed: BedName, fields = {}) {
     verdict,
     said: bad.map((check) => `${check.name}: ${check.why}`).join("; "),
     interruption:
-      downtimesMs.length === 0 ? null : Math.round(Math.max(...downtimesMs) - withoutHostMs()),
+      downtimesMs.length === 0
+        ? Number.NaN
+        : Math.round(Math.max(...downtimesMs) - withoutHostMs()),
   };
 }
 
-const stepsOf = (name: string, seed: number, bed: BedName) =>
-  planRun(loadScenario(name), { seed, bed, workload: "short" }).steps;
+const stepsOf = (name: string, bed: BedName) =>
+  planRun(loadScenario(name), { seed: SEED, bed, workload: "short" }).steps;
 
-/** The differences in milliseconds, for the plans that were timed in both beds. */
+/** The downtime in `local` less that in `sim`. */
+async function errorOf(t: Test, name: string, timeoutMs: number, localTimeoutMs = timeoutMs) {
+  const sim = await run(name, "sim", timeoutMs);
+  const local = await run(name, "local", localTimeoutMs);
+  const title = `${name} at ${timeoutMs} ms: sim ${sim.interruption}, local ${local.interruption}`;
+  t.same([local.verdict, sim.verdict], ["pass", "pass"], title, { sim, local });
+  return local.interruption - sim.interruption;
+}
+
 const errors: number[] = [];
+const growths: number[] = [];
 const watch = watchMachine();
 
 await t.test("twenty plans pass in both beds", async (t) => {
   for (const name of COMPARED_SCENARIOS) {
-    for (const seed of SEEDS) {
-      t.same(stepsOf(name, seed, "local"), stepsOf(name, seed, "sim"), `${name} ${seed}: one plan`);
-      const sim = await run(name, seed, "sim");
-      const local = await run(name, seed, "local");
-      const said = `local: ${local.said}; sim: ${sim.said}`;
-      t.same([local.verdict, sim.verdict], ["pass", "pass"], `${name} ${seed}: verdicts (${said})`);
-      t.comment(`${name} ${seed}: sim ${sim.interruption} ms, local ${local.interruption} ms`);
-      if (local.interruption === null || sim.interruption === null) continue;
-      errors.push(local.interruption - sim.interruption);
-    }
+    t.same(stepsOf(name, "local"), stepsOf(name, "sim"), `${name}: one plan`);
+    const usual = await errorOf(t, name, TIMEOUT_MS);
+    const doubled = await errorOf(t, name, 2 * TIMEOUT_MS);
+    errors.push(usual, doubled);
+    growths.push(doubled - usual);
   }
 });
 
 // A host that waits for a CPU stalls, which the simulator models only as a fault. The skip fails the
 // nightly run, and names the machine as the cause.
 const skip = (await wasStarved(watch.stop())) ?? false;
-await t.test("the downtimes agree within the model's error", { skip }, (t) => {
-  errors.sort((left, right) => left - right);
-  const median = errors[Math.floor(errors.length / 2)] ?? Number.NaN;
+await t.test("the downtimes agree within the model's error", { skip }, async (t) => {
+  growths.sort((left, right) => left - right);
+  const median = growths[Math.floor(growths.length / 2)] ?? Number.NaN;
+  // A downtime that was not measured makes this NaN.
   const worst = Math.max(...errors.map(Math.abs));
-  t.ok(errors.length >= FIGURES_MIN, `${errors.length} spans were measured in both beds`);
-  t.ok(Math.abs(median) <= MODEL_ERROR.median, `median error ${median} ms`);
   t.ok(worst <= MODEL_ERROR.each, `worst error ${worst} ms`);
-  t.end();
+  t.ok(Math.abs(median) <= MODEL_ERROR.growth, `median growth ${median} ms of ${growths.join()}`);
 });
 
-await t.test("control: hosts with a longer lease disagree after a power loss", async (t) => {
-  const sim = await run("power/both-at-once", 2, "sim");
-  const local = await run("power/both-at-once", 2, "local", { topology: { failureTimeout: "1s" } });
-  const error = (local.interruption ?? Number.NaN) - (sim.interruption ?? Number.NaN);
+await t.test("control: real hosts that wait five times as long exceed both bounds", async (t) => {
+  const name = "power/both-at-once";
+  const error = await errorOf(t, name, TIMEOUT_MS, 5 * TIMEOUT_MS);
+  const growth = error - (await errorOf(t, name, TIMEOUT_MS));
   t.ok(error > MODEL_ERROR.each, `error ${error} ms`);
+  t.ok(growth > MODEL_ERROR.growth, `growth ${growth} ms`);
 });
