@@ -86,19 +86,19 @@ for (const moment of ["starting", "load:", "kill-host of"]) {
 
 await t.test("five runs at once do not interfere", async (t) => {
   const runs = [1, 2, 3, 4, 5].map((seed) =>
-    execa(
-      process.execPath,
-      [BIN, ...ARGS, "--seed", String(seed), "--out", out, "--json"],
-      OPTIONS,
-    ),
+    execa(process.execPath, [BIN, ...ARGS, "--seed", String(seed), "--out", out], OPTIONS),
   );
   const clusters: number[] = [];
-  for (const run of runs) {
+  for (const [index, run] of runs.entries()) {
     const { exitCode, stdout, stderr } = await run;
     // Five clusters on a small machine may be too slow to measure, which gives `unknown` (status
     // 2). None may fail, or end with an error of the harness.
     t.ok(exitCode === 0 || exitCode === 2, `${stdout.slice(0, 1_500)}\n${stderr.slice(-500)}`);
-    const { checks } = JSON.parse(stdout) as VerdictDocument;
+    const [folder = ""] = readdirSync(join(out, "runs")).filter((name) =>
+      name.endsWith(`kill-active-${index + 1}`),
+    );
+    const stored = readFileSync(join(out, "runs", folder, "verdict.json"), "utf8");
+    const { checks } = JSON.parse(stored) as VerdictDocument;
     for (const name of ["linearizability", "durability", "divergence", "one-runner"])
       t.has(
         checks.find((check) => check.name === name),
