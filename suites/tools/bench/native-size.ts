@@ -131,8 +131,6 @@ function atSize(bench: Bench, megabytes: number): Promise<Sized> {
     const size = `${written().toFixed(0)} MB written`;
     const before = resident("a");
     const repair = await repairDisk(cluster, () => Math.max(resident("a"), resident("b")));
-    // After a repair the pair arms twice, and between the two only the active host may continue.
-    await cluster.run(1_000);
     await takeOver(cluster);
     const after = resident("b");
     const loads: Load[] = ["after the bulk load"];

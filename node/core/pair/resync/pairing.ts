@@ -122,6 +122,8 @@ export function onPair(
   }
   if (!acceptCopy(host)) return;
   const { gen, parent, history } = body;
+  // The source registers the pair next (rule T5), which replaces any record that was in doubt.
+  host.claim.rearmed();
   persistMetadata(
     host,
     {
