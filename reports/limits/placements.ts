@@ -109,7 +109,7 @@ function describeTrips(trips: Interval | null): string {
 
 function describeEstimate(estimate: Estimate | null, answer: Answer): string {
   if (estimate === null) return "an unknown time";
-  if (!estimate.isBounded) return `${describeAcross(estimate, describeLatency)} or more`;
+  if (!estimate.isBounded) return `${describeLatency(estimate.low)} or more`;
   if (answer !== "undecided") return describeAcross(estimate, describeLatency);
   return describeSpan([estimate.low, estimate.high], describeLatency);
 }

@@ -52,8 +52,8 @@ export function curveAcrossPlacements(
     ...curve,
     decision: decision && { ...decision, holdsUpToRttMs },
     byPlacement: [near.curve, far.curve],
-    besideDatabase: placementOf(beside, near, sweep),
-    afterFailover: placementOf(afterFailover, far, sweep),
+    besideDatabase: placementOf(beside, near, sweep, objectives),
+    afterFailover: placementOf(afterFailover, far, sweep, objectives),
   };
 }
 
@@ -110,9 +110,11 @@ function placementOf(
   { write, read }: Both,
   { curve, limitRttMs }: Judged,
   sweep: Sweep,
+  objectives: readonly Objective[],
 ): Placement {
   const { decision, cost, points, breaksFirst } = curve;
-  const { rttMs = sweep.rttsMs[0] ?? 0, metric = meanOf("request") } = cost ?? {};
+  const asked = objectives.map(({ metric }) => metric).find((metric) => "percentile" in metric);
+  const { rttMs = sweep.rttsMs[0] ?? 0, metric = asked ?? meanOf("request") } = cost ?? {};
   const point = points.find(({ setRttMs }) => setRttMs === rttMs);
   return {
     rttMs,

@@ -78,11 +78,23 @@ await t.test("a read with many statements decides too", async (t) => {
 await t.test("a placement that was not measured rules out a yes", async (t) => {
   const sweep = applicationAt([5]);
   const series = sweep.application?.series.filter(({ isAfterFailover }) => !isAfterFailover) ?? [];
-  t.match(
-    answerOf(judged({ ...sweep, application: { site: "a", series } }, "request p95 < 1s")),
-    /: undecided \(yes beside the database, undecided after/,
-  );
+  const findings = judged({ ...sweep, application: { site: "a", series } }, "request p95 < 1s");
+  t.match(answerOf(findings), /: undecided \(yes beside the database, undecided after/);
+  t.same(partsTableOf(findings)[3], ["request p95, estimated", "30 ms", "an unknown time"]);
 });
+
+await t.test(
+  "an estimate without an upper bound shows the lower end of its interval",
+  async (t) => {
+    const findings = judged(applicationAt([5]), "request p95 < 1s");
+    const estimate = { value: 141, low: 14, high: 200, isBounded: false };
+    const curves = findings.curves.map((curve) => ({
+      ...curve,
+      afterFailover: curve.afterFailover && { ...curve.afterFailover, estimate },
+    }));
+    t.same(partsTableOf({ ...findings, curves })[3]?.slice(1), ["30 ms", "14 ms or more"]);
+  },
+);
 
 await t.test("a range has the limit of each placement", async (t) => {
   const findings = judged(applicationAt([0, 30]), "request p95 < 60ms");
