@@ -87,7 +87,7 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
   }
   const warning = (evidence: string): string =>
     `the system was overloaded before any fault: ${evidence}, so times are too high; ` +
-    "lower --rate, with --workload probe or a URL";
+    "lower --rate (it applies to a request file, a URL and --workload probe)";
   const [first] = sent.values();
   const spanMs = (faultAt - (first?.at ?? 0)) / 1_000;
   for (const { fastestMs, waitsMs } of sites.values()) {
