@@ -53,7 +53,8 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     until: (at) => wait(() => waits.until(at)),
     waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
     ...(examine && { examine: (asked) => wait(() => examine(asked)) }),
-    startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
+    startWorkload: async (spec, onProgress) =>
+      guarded(await finish(() => rig.startWorkload(spec, onProgress))),
   };
 }
 

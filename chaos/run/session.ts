@@ -100,12 +100,10 @@ export class RunSession {
     const { spec, probePeriodMs, choosesRate } = load;
     const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
-    const workload = await rig.startWorkload({
-      ...spec,
-      ...this.#probeKeys,
-      probePeriodMs,
-      choosesRate,
-    });
+    const workload = await rig.startWorkload(
+      { ...spec, ...this.#probeKeys, probePeriodMs, choosesRate },
+      onProgress,
+    );
     this.#workload = workload;
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));

@@ -13,7 +13,7 @@ import type { SiteName } from "./spec.ts";
 
 export interface Client {
   /** A run has one workload. */
-  startWorkload(spec: WorkloadSpec): Promise<Workload>;
+  startWorkload(spec: WorkloadSpec, onProgress?: (line: string) => void): Promise<Workload>;
   /** Connects from a site, within the harness process. The history does not record its traffic. */
   connect(site: SiteName, options?: DialOptions, vm?: string): SystemSession;
   /** Present where the nodes have a network of their own, in which `to` is a host name. */

@@ -13,7 +13,7 @@
  * - `{"probeStatus":status}` before `ready`, and when it changes
  * - `{"drained":true}` after `drain`, once no operation is in flight or the deadline has passed
  * - `{"finishing":true}` every second from `finish` on
- * - `{"progress":line}` during a long read-back
+ * - `{"progress":line}` while a request file waits for its application, and during a long read-back
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
  *   workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
@@ -174,7 +174,7 @@ async function startLoad(
     const isOfApplication = application && traitsOf(spec.workload).startMs !== undefined;
     const patience = isOfApplication ? { readyMs: application.startMs } : {};
     const load = new RunningLoad({ ...by, ...patience, spec, earlierSetup, targets: endpoints });
-    await load.start();
+    await load.start((progress) => tell({ progress }));
     return load;
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;

@@ -124,7 +124,7 @@ export class RunningLoad implements Workload {
    * Waits for the first reply at every site, then begins the warm-up.
    * @throws HarnessError WORKLOAD_FAILED without a reply; BAD_SCENARIO if the set-up fails
    */
-  async start(): Promise<void> {
+  async start(onProgress?: (line: string) => void): Promise<void> {
     const { spec, clock, recorder, liveMax = LIVE_MAX } = this.#options;
     const { readyMs = readyMsOf(spec) } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
@@ -133,7 +133,7 @@ export class RunningLoad implements Workload {
     if (traitsOf(spec.workload).requests)
       this.#spaces = spaces.map((space) => this.#withRequests(space));
     else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
-    for (const { requests } of this.#spaces) await requests?.prove(readyMs);
+    for (const { requests } of this.#spaces) await requests?.prove(readyMs, onProgress);
     const periodUs = await this.#choosePeriod(readyBy);
     if (isClosed()) return;
     recorder.phase("warm-up");

@@ -69,7 +69,7 @@ export class ExternalClients {
       release: async () => this.#bed.throwIfBroken(),
       clientClock: this.#clock,
       connect: (site: SiteName, options?: DialOptions) => this.#dial(site, options),
-      startWorkload: (spec: WorkloadSpec) => this.#start(spec),
+      startWorkload: this.#start.bind(this),
       examine: (asked: Examination) => {
         const operations = async () => this.#history?.operations() ?? [];
         const cluster = { bed: this.#bed, watch: this.#watch, servers: this.#servers };
@@ -202,7 +202,7 @@ export class ExternalClients {
     return TIMEOUT_MS + CONNECT_ROUND_TRIPS * this.#servers.roundTripMs();
   }
 
-  async #start(spec: WorkloadSpec): Promise<Workload> {
+  async #start(spec: WorkloadSpec, onProgress?: (line: string) => void): Promise<Workload> {
     const { scenario, operations, failoverMs, readyMs = READY_MS, redact = String } = this.#servers;
     const { sites = ["a"], seed } = spec;
     this.#startAtFirstPeer();
@@ -233,7 +233,7 @@ export class ExternalClients {
       },
     });
     this.load = load;
-    const start = (): Promise<void> => load.start();
+    const start = (): Promise<void> => load.start(onProgress);
     await (this.#servers.startLoad?.(start) ?? start()).catch((error: unknown) => {
       // A mistake in the client is the cause, and the missing reply only its effect.
       this.#bed.throwIfBroken();

@@ -154,7 +154,7 @@ export class StackSystem {
       isServed: () => this.#isServed(),
       firstWarmUpMs: () => bed.firstWarmUpMs,
       readLogs: () => bed.readLogs(),
-      startWorkload: (load: WorkloadSpec) => this.#startLoad(load),
+      startWorkload: this.#startLoad.bind(this),
       terminate: (...nodes: readonly string[]) => bed.terminate(...nodes),
       crash: (...nodes: readonly string[]) => bed.crash(...nodes),
       audit: async (name: string) => {
@@ -190,10 +190,10 @@ export class StackSystem {
   }
 
   /** Also records the length of the warm-up, and the traffic until the end of the baseline. */
-  async #startLoad(spec: WorkloadSpec): Promise<Workload> {
+  async #startLoad(spec: WorkloadSpec, onProgress?: (line: string) => void): Promise<Workload> {
     const bed = this.#bed;
     const startedAt = bed.now();
-    const load = await this.#clients.rigMembers().startWorkload(spec);
+    const load = await this.#clients.rigMembers().startWorkload(spec, onProgress);
     this.#possibleJobs = this.#possibleJobs.filter(
       ({ name }) => !bed.containers.of(name).isFinished,
     );

@@ -100,12 +100,13 @@ export class RequestLoad {
    * finds that write, and finds no id that was never written.
    * @throws HarnessError BAD_REQUESTS with the exchange; WORKLOAD_FAILED if nothing is served
    */
-  async prove(readyMs: number): Promise<void> {
+  async prove(readyMs: number, onProgress?: (line: string) => void): Promise<void> {
     const known = this.#known;
     this.#readyMs = readyMs;
     try {
-      if (known.rowsPerWrite === null) known.rowsPerWrite = await prove(this.#reader, readyMs);
-      else await firstWrite(this.#reader, readyMs);
+      if (known.rowsPerWrite === null)
+        known.rowsPerWrite = await prove(this.#reader, readyMs, onProgress);
+      else await firstWrite(this.#reader, readyMs, onProgress);
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }

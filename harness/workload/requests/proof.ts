@@ -18,26 +18,36 @@ const BURST = 100;
 /** A 4xx is rarely a sign of an application that is still starting. */
 const REFUSED_FOR_MS = 2_000;
 
+type Progress = (line: string) => void;
+
 /**
  * Sends the setup, unless that has been done, and then writes until one write is acknowledged.
  *
  * @returns null if the load was closed
  * @throws HarnessError BAD_REQUESTS with the exchange; WORKLOAD_FAILED if nothing is served
  */
-export async function firstWrite(reader: Reader, readyMs: number): Promise<Exchange | null> {
+export async function firstWrite(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+): Promise<Exchange | null> {
   const { application, via } = reader;
-  await untilServed(reader, readyMs, "setup", () => application.setUp(via));
+  await untilServed(reader, readyMs, "setup", () => application.setUp(via), onProgress);
   const noun = application.file.read === undefined ? "request" : "write";
-  return untilServed(reader, readyMs, noun, () => application.write(via, nextId()));
+  return untilServed(reader, readyMs, noun, () => application.write(via, nextId()), onProgress);
 }
 
 /**
  * @returns how many rows of a listing one write has
  * @throws HarnessError as `firstWrite` does
  */
-export async function prove(reader: Reader, readyMs: number): Promise<number> {
+export async function prove(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+): Promise<number> {
   const { read, isListing } = reader.application.file;
-  const first = await firstWrite(reader, readyMs);
+  const first = await firstWrite(reader, readyMs, onProgress);
   if (read === undefined || first === null) return 1;
   const write = await findWrite(reader, read, first, readyMs);
   if (write === null) return 1;
@@ -142,14 +152,19 @@ async function proveListing(reader: Reader, read: Request, readyMs: number): Pro
   throw refusal(reader, why, [search.last], hint);
 }
 
-/** Null if there was nothing left to send, or the load was closed. */
+/**
+ * Null if there was nothing left to send, or the load was closed. A long wait names its failure, so
+ * that the user need not sit it out to learn of a wrong request.
+ */
 async function untilServed(
   reader: Reader,
   readyMs: number,
   noun: string,
   send: () => Promise<Exchange | null>,
+  onProgress?: Progress,
 ): Promise<Exchange | null> {
   const began = reader.now();
+  const reportedStatuses = new Set<number | undefined>();
   for (let done = await send(); done !== null && !reader.isClosed(); done = await send()) {
     const { request, reply, failure, missing } = done;
     if (missing !== undefined)
@@ -166,6 +181,11 @@ async function untilServed(
       if (isRefused) throw refusal(reader, why, [done], advice);
       const hint = "Check the URL and its port, and the logs in the run folder.";
       throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");
+    }
+    if (reader.now() - began > REFUSED_FOR_MS && !reportedStatuses.has(reply?.status)) {
+      reportedStatuses.add(reply?.status);
+      const why = `${request.at}: the ${noun} failed (${reader.hideSecrets(failure.error)})`;
+      onProgress?.(`${why}; retrying for up to ${readyMs / 1_000} s`);
     }
     await reader.pause(RETRY_MS);
   }

@@ -60,7 +60,7 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
   // With this identity, the clients of the failover do not repeat the setup.
   const target = { ...endpoint, deployment: { identity: rig.real ?? rig } };
   const file = requests.open({ clock: rig.clientClock, target, options: workload.options });
-  await file.prove(client.application.startMs).finally(() => file.close());
+  await file.prove(client.application.startMs, experiment.onStep).finally(() => file.close());
   const write = sourceOf(file.endpoint(endpoint));
   return requests.hasRead() ? { write, read: sourceOf(file.readEndpoint(endpoint)) } : { write };
 }

@@ -72,13 +72,13 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       invariant(target !== undefined, "the site has a switch");
       return guestEndpoint(target, client, (error) => bed.breakBy(error)).dial(options);
     },
-    async startWorkload(spec) {
+    async startWorkload(spec, onProgress) {
       bed.throwIfBroken();
       invariant(!hasWorkload, "a run has one workload: it has one history");
       hasWorkload = true;
       // The clients' process imports what the spec names, so the user must have named it.
       workloadOf(spec.workload);
-      const workload = await startClients(nodes, run, spec);
+      const workload = await startClients(nodes, run, spec, onProgress);
       const stop = async (): Promise<void> => {
         await workload.stop?.();
         hasWorkload = false;
@@ -114,7 +114,12 @@ function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
   return file;
 }
 
-function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Promise<Workload> {
+function startClients(
+  { bed, options }: Nodes,
+  run: Run,
+  spec: WorkloadSpec,
+  onProgress?: (line: string) => void,
+): Promise<Workload> {
   const { plan } = bed;
   const targets = switchesOf(spec, plan.topology).flatMap((site) =>
     plan.vms.map((vm) => {
@@ -137,5 +142,6 @@ function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Pr
     onSpawn: (child) => bed.processes.adopt(child),
     onError: (error) => bed.breakBy(error),
     onChange: () => bed.log.wake(),
+    onProgress,
   });
 }

@@ -68,6 +68,7 @@ export interface WorkloadOptions {
   /** Called with the process as soon as it exists, before it is ready. */
   readonly onSpawn: (child: Child) => void;
   readonly onChange: () => void;
+  readonly onProgress?: ((line: string) => void) | undefined;
   /** The workload broke its contract, or found no service. */
   readonly onError: (error: HarnessError) => void;
 }
@@ -128,7 +129,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   };
 }
 
-function listen(child: Child, { onChange, onError }: WorkloadOptions) {
+function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions) {
   const ready = settleable();
   const drained = settleable();
   const done = settleable();
@@ -137,7 +138,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
   const received = {
     ...counts,
     probeStatus: null as ProbeStatus | null,
-    onProgress: (_line: string): void => undefined,
+    onProgress,
     ready: ready.promise,
     drained: drained.promise,
     done: done.promise,
@@ -157,7 +158,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
     if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
     if ("drained" in line.value) drained.resolve();
     if ("finishing" in line.value) received.heartbeats += 1;
-    if ("progress" in line.value) received.onProgress(line.value.progress);
+    if ("progress" in line.value) received.onProgress?.(line.value.progress);
     if ("failed" in line.value) {
       const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";
       const error = new HarnessError(code, line.value.failed, line.value);

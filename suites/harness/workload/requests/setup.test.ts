@@ -92,6 +92,21 @@ await t.test("a setup that fails halfway goes on from there", async (t) => {
   t.same([sent(shop, "PUT /bucket"), sent(shop, "POST /login")], [1, 2]);
 });
 
+await t.test("a long wait for the application names each failure once", async (t) => {
+  const progressAfter = async (statuses: number[]) => {
+    const shop = shopWith(({ line }, usual) =>
+      line === "POST /login" ? [statuses.shift() ?? 200] : usual(),
+    );
+    const setting = { readyMs: 120_000, skipsPauses: true };
+    return (await proved(t, shop, LOGIN + fileOf(BY_NUMBER), setting)).progress;
+  };
+  t.same(await progressAfter([...Array(20).fill(502), ...Array(20).fill(500)]), [
+    "a.http:2: the setup failed (status 502, expected 2xx); retrying for up to 120 s",
+    "a.http:2: the setup failed (status 500, expected 2xx); retrying for up to 120 s",
+  ]);
+  t.same(await progressAfter([502]), [], "a short wait is not reported");
+});
+
 await t.test("an expired login that shows an empty list is no loss", async (t) => {
   let isLoggedIn = false;
   const shop = shopWith(({ line }, usual) => {

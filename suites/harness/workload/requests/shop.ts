@@ -113,10 +113,10 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());
-  await load.prove(readyMs);
+  const progress: string[] = [];
+  await load.prove(readyMs, (line) => progress.push(line));
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
-  const progress: string[] = [];
   return {
     history,
     progress,
