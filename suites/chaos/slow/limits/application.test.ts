@@ -90,7 +90,7 @@ await t.test(
     const estimate = { value: 141, low: 14, high: 200, isBounded: false };
     const curves = findings.curves.map((curve) => ({
       ...curve,
-      afterFailover: curve.afterFailover && { ...curve.afterFailover, estimate },
+      ...(curve.afterFailover && { afterFailover: { ...curve.afterFailover, estimate } }),
     }));
     t.same(partsTableOf({ ...findings, curves })[3]?.slice(1), ["30 ms", "14 ms or more"]);
   },

@@ -100,7 +100,7 @@ await t.test("a long wait for the application names each failure once", async (t
     const setting = { readyMs: 120_000, skipsPauses: true };
     return (await proved(t, shop, LOGIN + fileOf(BY_NUMBER), setting)).progress;
   };
-  t.same(await progressAfter([...Array(20).fill(502), ...Array(20).fill(500)]), [
+  t.same(await progressAfter([...Array<number>(20).fill(502), ...Array<number>(20).fill(500)]), [
     "a.http:2: the setup failed (status 502, expected 2xx); retrying for up to 120 s",
     "a.http:2: the setup failed (status 500, expected 2xx); retrying for up to 120 s",
   ]);
