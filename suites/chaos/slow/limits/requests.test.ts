@@ -52,7 +52,9 @@ await t.test("the answer is printed before the search for the limit", async (t) 
   await inShell(t.testdir({}), (shell) =>
     runProgram(words, "0", { ...shell, out: write, err: write }),
   );
-  t.match(lines.slice(0, 3), [/point 1 of 1/, /^100 km: yes\n$/, /search/]);
+  // The notice of a long silence follows the wall clock, so it can come between any two lines.
+  const steps = lines.filter((line) => !line.endsWith("still running\n"));
+  t.match(steps.slice(0, 3), [/point 1 of 1/, /^100 km: yes\n$/, /search/]);
   t.equal(lines.join("").split("100 km: yes").length, 2, "and only once");
   const text = lines.join("").replaceAll("\n", " ");
   t.match(text, /The yes holds up to about 884 km/);
