@@ -4,10 +4,13 @@ import { join } from "node:path";
 import type { Cluster } from "../../../chaos/index.ts";
 import { median } from "../../../harness/check/stats.ts";
 import type { Recovery } from "../../../harness/record/types.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { clientTool } from "../../support/plain-postgres.ts";
 import type { Bench } from "./bench.ts";
 import { pidOf, residentMib } from "./memory.ts";
-import { RECOVERED_WITHIN, withPostgres } from "./native.ts";
+import { type Side, withBuild } from "./mirror/builds.ts";
+import { RECOVERED_WITHIN } from "./native.ts";
+import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 
 const MB = 1_000_000;
@@ -32,18 +35,38 @@ interface Sized {
   readonly takeovers: (load: Load) => readonly Recovery[];
 }
 
+interface Sizes {
+  readonly small: Sized;
+  readonly large: Sized;
+}
+
 export async function nativeSizes(bench: Bench): Promise<readonly Row[]> {
-  const small = await atSize(bench, 100);
-  const large = await atSize(bench, 4_000);
+  const releasedAt = await releasedRoot(bench.say);
+  const current = await atBothSizes(bench, packageRoot());
+  const released = await atBothSizes(bench, releasedAt);
+  const control = await atBothSizes(bench, packageRoot());
   return [
-    ...small.memory,
-    ...large.memory,
-    ...LOADS.flatMap((load) => [
-      stagesRow(`Takeover ${load}, 100 MB`, small.takeovers(load)),
-      stagesRow("… 4 GB", large.takeovers(load)),
-      ratioRow(ownMsOf(large.takeovers(load)), ownMsOf(small.takeovers(load))),
-    ]),
+    ...current.small.memory,
+    ...current.large.memory,
+    ...LOADS.flatMap((load) => {
+      const { ratio, text } = compareSizes(current, load);
+      const goal = { target: `≤ ${RATIO_MAX} ×`, isMet: ratio <= RATIO_MAX };
+      return [
+        stagesRow(`Takeover ${load}, 100 MB`, current.small.takeovers(load)),
+        stagesRow("… 4 GB", current.large.takeovers(load)),
+        fact("… 4 GB against 100 MB, without the application's recovery", text, goal),
+        fact(`… that ratio in ${RELEASED}`, compareSizes(released, load).text),
+        fact("… that ratio in the same build, as a control", compareSizes(control, load).text),
+      ];
+    }),
   ];
+}
+
+/** One cluster runs at a time, with the default timeouts. Several probes would fill two cores. */
+async function atBothSizes(bench: Bench, root: string): Promise<Sizes> {
+  const small = await withBuild(root, "postgres", (side) => atSize(bench, side, 100), {});
+  const large = await withBuild(root, "postgres", (side) => atSize(bench, side, 4_000), {});
+  return { small, large };
 }
 
 function medianOf(takeovers: readonly Recovery[], msOf: (one: Recovery) => number): number {
@@ -65,13 +88,12 @@ function stagesRow(what: string, takeovers: readonly Recovery[]): Row {
   return fact(what, `${parts.join(", ")} ms; n = ${takeovers.length}`);
 }
 
-function ratioRow(largeMs: number, smallMs: number): Row {
+function compareSizes({ small, large }: Sizes, load: Load): { ratio: number; text: string } {
+  const smallMs = ownMsOf(small.takeovers(load));
+  const largeMs = ownMsOf(large.takeovers(load));
   const ratio = largeMs / smallMs;
-  return fact(
-    "… 4 GB against 100 MB, without the application's recovery",
-    `${ratio.toFixed(2)} × (${largeMs.toFixed(0)} and ${smallMs.toFixed(0)} ms)`,
-    { target: `≤ ${RATIO_MAX} ×`, isMet: ratio <= RATIO_MAX },
-  );
+  const text = `${ratio.toFixed(2)} × (${largeMs.toFixed(0)} and ${smallMs.toFixed(0)} ms)`;
+  return { ratio, text };
 }
 
 /** Breaks and repairs the active host's disk, which that host then reloads under the guest. */
@@ -111,57 +133,56 @@ async function takeOver(cluster: Cluster): Promise<void> {
 }
 
 /** Fills the volume until `megabytes` of it are written, then kills the active host repeatedly. */
-function atSize(bench: Bench, megabytes: number): Promise<Sized> {
-  return withPostgres({}, async (cluster, vm) => {
-    const written = (): number =>
-      (statSync(join(cluster.folder, "disks/a.disk")).blocks * 512) / MB;
-    const resident = (host: string): number =>
-      (residentMib(pidOf(host, cluster.events())) ?? Number.NaN) * MB_PER_MIB;
-    const sql = (text: string): Promise<string> => clientTool("psql", vm, ["-c", text]);
-    await clientTool("pgbench", vm, ["-i", "-s", "1"]);
-    await sql("CREATE TABLE filler (v text)");
-    // Each statement adds 10 MB. The server writes them out in its own time.
-    while (written() < megabytes) {
-      bench.say(`native-size: ${written().toFixed(0)} of ${megabytes} MB`);
-      await sql(
-        "INSERT INTO filler SELECT repeat(md5(n::text), 30) FROM generate_series(1, 10000) n",
-      );
-    }
-    await cluster.load("probe");
-    const size = `${written().toFixed(0)} MB written`;
-    const before = resident("a");
-    const repair = await repairDisk(cluster, () => Math.max(resident("a"), resident("b")));
+async function atSize(bench: Bench, { cluster, at: vm }: Side, megabytes: number): Promise<Sized> {
+  const written = (): number => (statSync(join(cluster.folder, "disks/a.disk")).blocks * 512) / MB;
+  const resident = (host: string): number =>
+    (residentMib(pidOf(host, cluster.events())) ?? Number.NaN) * MB_PER_MIB;
+  const sql = (text: string): Promise<string> => clientTool("psql", vm, ["-c", text]);
+  await clientTool("pgbench", vm, ["-i", "-s", "1"]);
+  await sql("CREATE TABLE filler (v text)");
+  // Each statement adds 10 MB. The server writes them out in its own time.
+  while (written() < megabytes) {
+    bench.say(`native-size: ${written().toFixed(0)} of ${megabytes} MB`);
+    await sql(
+      "INSERT INTO filler SELECT repeat(md5(n::text), 30) FROM generate_series(1, 10000) n",
+    );
+  }
+  await cluster.load("probe");
+  const size = `${written().toFixed(0)} MB written`;
+  const before = resident("a");
+  const repair = await repairDisk(cluster, () => Math.max(resident("a"), resident("b")));
+  // Release 0.8.0 arms twice after a repair, and cannot fail over in between.
+  await cluster.run(1_000);
+  await takeOver(cluster);
+  const after = resident("b");
+  const loads: Load[] = ["after the bulk load"];
+  for (let round = 0; round < bench.count(3, 9); round += 1) {
+    await cluster.run(2_000);
     await takeOver(cluster);
-    const after = resident("b");
-    const loads: Load[] = ["after the bulk load"];
-    for (let round = 0; round < bench.count(3, 9); round += 1) {
-      await cluster.run(2_000);
-      await takeOver(cluster);
-      loads.push("idle");
-    }
-    for (let round = 0; round < bench.count(3, 9); round += 1) {
-      // The takeover ends it.
-      const busy = clientTool("pgbench", vm, "-n -c 8 -j 2 -T 60".split(" ")).catch(() => "");
-      await cluster.run(4_000);
-      await Promise.all([takeOver(cluster), busy]);
-      loads.push("under pgbench");
-    }
-    const { recovery, lost } = await cluster.finish("served");
-    const takeovers = recovery.filter(({ fault }) => fault === "restart-host");
-    return {
-      memory: [
-        fact(
-          `Host memory, ${size}`,
-          `${before.toFixed(0)} MB on the active host, ${after.toFixed(0)} MB after a takeover`,
-          { target: `≤ ${HOST_MB_MAX} MB`, isMet: Math.max(before, after) <= HOST_MB_MAX },
-        ),
-        repair,
-        fact("… lost writes", `${lost.acknowledged}`, {
-          target: "0",
-          isMet: lost.acknowledged === 0,
-        }),
-      ],
-      takeovers: (load) => takeovers.filter((_, index) => loads[index] === load),
-    };
-  });
+    loads.push("idle");
+  }
+  for (let round = 0; round < bench.count(3, 9); round += 1) {
+    // The takeover ends it.
+    const busy = clientTool("pgbench", vm, "-n -c 8 -j 2 -T 60".split(" ")).catch(() => "");
+    await cluster.run(4_000);
+    await Promise.all([takeOver(cluster), busy]);
+    loads.push("under pgbench");
+  }
+  const { recovery, lost } = await cluster.finish("served");
+  const takeovers = recovery.filter(({ fault }) => fault === "restart-host");
+  return {
+    memory: [
+      fact(
+        `Host memory, ${size}`,
+        `${before.toFixed(0)} MB on the active host, ${after.toFixed(0)} MB after a takeover`,
+        { target: `≤ ${HOST_MB_MAX} MB`, isMet: Math.max(before, after) <= HOST_MB_MAX },
+      ),
+      repair,
+      fact("… lost writes", `${lost.acknowledged}`, {
+        target: "0",
+        isMet: lost.acknowledged === 0,
+      }),
+    ],
+    takeovers: (load) => takeovers.filter((_, index) => loads[index] === load),
+  };
 }

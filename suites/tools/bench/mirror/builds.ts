@@ -31,17 +31,21 @@ export async function withBothBuilds<Value>(
   );
 }
 
-/** @param root a built checkout */
+/**
+ * @param root a built checkout
+ * @param settings the default has a long timeout, for clusters that run side by side
+ */
 export async function withBuild<Value>(
   root: string,
   guest: string,
   use: (side: Side) => Promise<Value>,
+  settings: ClusterOptions = { preferred: "a", failureTimeout: "3s" },
 ): Promise<Value> {
   const url = pathToFileURL(join(root, "dist/bin/harness/api.js")).href;
   const api = (await import(url)) as { startCluster: typeof startCluster };
   return withRecords(async (out) => {
-    const options = { guest, seed: 1, preferred: "a", failureTimeout: "3s", out };
-    const cluster = await api.startCluster(options as ClusterOptions);
+    const options = { guest, seed: 1, out, ...settings };
+    const cluster = await api.startCluster(options);
     try {
       return await use({ cluster, at: addressOf(cluster) });
     } finally {
