@@ -1,7 +1,7 @@
 /**
  * Builds, then runs the tests. The last line is `N passed, N failed`. It counts assertions, plus one
  * failure for a failed build or a run without assertions. The line before it names what did not run.
- * The quick and the slow tier run costly tests at their small size (suites/support/size.ts).
+ * All tiers but the long one run costly tests at their small size (suites/support/size.ts).
  * Usage: node .config/test.mjs [--slow] [--long] [--part <name>]... [--package] | file ...
  */
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,4 @@
-# Faultline's own long tests, the search for mutants, the real applications, and the slow tier at its
+# Faultline's own long tests, the search for mutants, the real applications, and the other tiers at
 # full size. Projects that use Faultline need only chaos.yml.
 name: nightly
 
@@ -41,6 +41,7 @@ jobs:
           - hosts
           - servers
           - docker
+          - package
     env:
       FAULTLINE_TEST_SIZE: full
     # .ci/run needs root on Debian 12. It starts a Docker engine, whose data in /tmp cannot be on

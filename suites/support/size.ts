@@ -1,5 +1,5 @@
 /**
- * Gives a costly test two sizes. The quick and the slow tier ask for the small one. The nightly run,
+ * Gives a costly test two sizes. All tiers but the long one ask for the small one. The nightly run,
  * the mutants and a file that is run by name get the full one.
  */
 import t, { type Test } from "tap";

@@ -16,6 +16,7 @@ import {
 } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
 import { yamlInGuide } from "../../support/guide-yaml.ts";
+import { IS_FULL_SIZE, sampled } from "../../support/size.ts";
 
 t.setTimeout(900_000);
 
@@ -111,10 +112,12 @@ async function startsAgain(t: Test, project: Project): Promise<void> {
   await compose("up -d --wait");
   t.equal(await redis("GET", "hello"), "world", "data survives down and up");
   await compose("down -v");
-  const settings = join(t.testdir({ env: "FAULTLINE_GUEST=sqlite\n" }), "env");
-  await project.compose("--env-file", settings, "up", "-d", "--wait");
-  t.match(await redis("SQL", "SELECT * FROM absent"), "no such table", "the guest is SQLite");
-  await compose("down -v");
+  if (IS_FULL_SIZE) {
+    const settings = join(t.testdir({ env: "FAULTLINE_GUEST=sqlite\n" }), "env");
+    await project.compose("--env-file", settings, "up", "-d", "--wait");
+    t.match(await redis("SQL", "SELECT * FROM absent"), "no such table", "the guest is SQLite");
+    await compose("down -v");
+  }
   t.equal(await resourcesOf(project.name), "");
 }
 
@@ -168,7 +171,7 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await redundant("unpause");
   t.notMatch(await faultline("status --json"), /no fault was injected|newer boot/);
   await faultline("fault blackhole-link --on b --channels mgmt");
-  for (const service of ["host-b", "toxiproxy", "controller"]) {
+  for (const service of sampled(["host-b", "toxiproxy", "controller"], 1)) {
     await compose(`restart ${service}`);
     t.equal(await redis("SET", "restarted", service), "OK");
     await redundant(`restart ${service}`);

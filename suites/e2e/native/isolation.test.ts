@@ -10,6 +10,7 @@ import { faultline, waitFor } from "../../support/command.ts";
 import { isolatedCounter, sharedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { needsMount, processesWith, sandboxLoops } from "../../support/native.ts";
 import { BIN, problemsOf, userProject } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 t.setTimeout(600_000);
 
@@ -106,7 +107,7 @@ await t.test("neither shared data nor a failed start passes", needsMount(), asyn
   t.notMatch(JSON.stringify(stuck.unavailableByDesign ?? []), /guest/);
 });
 
-await t.test("SIGKILL leaves no process, mount or layer", needsMount(), async (t) => {
+await fullSizeTest("SIGKILL leaves no process, mount or layer", needsMount(), async (t) => {
   const cwd = project(t, isolatedCounter("PORT=18078", { port: 18_078 }));
   const loops = sandboxLoops();
   const up = faultline("up --guest ./guest.mjs", cwd);
@@ -121,7 +122,7 @@ await t.test("SIGKILL leaves no process, mount or layer", needsMount(), async (t
   t.notMatch(readFileSync("/proc/self/mounts", "utf8"), /\/dev\/shm\/\.root/);
 });
 
-await t.test("a start that fails names its cause", needsMount(), async (t) => {
+await fullSizeTest("a start that fails names its cause", needsMount(), async (t) => {
   const start = (cwd: string): Promise<unknown> =>
     startCluster({
       guest: join(cwd, "guest.mjs"),

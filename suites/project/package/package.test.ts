@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { fullSizeTest } from "../../support/size.ts";
 import { monorepoWith, runSmokeJob } from "./generated-ci.ts";
 
 /** Catches folders packed by mistake: source maps or the suites would each add several MB. */
@@ -179,7 +180,7 @@ await t.test("its types are there", async (t) => {
   t.equal(checked.exitCode, 0, checked.stdout);
 });
 
-await t.test("installed from a git URL, it runs the files that init writes", async (t) => {
+await fullSizeTest("installed from a git URL, it runs the files that init writes", async (t) => {
   const cwd = join(project, "from-git");
   mkdirSync(cwd);
   writeFileSync(join(cwd, "package.json"), "{}");

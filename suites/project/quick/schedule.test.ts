@@ -135,7 +135,7 @@ await t.test(
     const { jobs } = parse(readFileSync(".github/workflows/nightly.yml", "utf8")) as {
       jobs: { long: { strategy: { matrix: { part: readonly string[] } } } };
     };
-    const expected = [...longParts(), "mutants", "applications", ...PARTS];
+    const expected = [...longParts(), "mutants", "applications", ...PARTS, "package"];
     t.same(jobs.long.strategy.matrix.part.toSorted(), expected.toSorted());
     t.equal(new Set(expected).size, expected.length, "no two parts share a name");
   },
