@@ -1,5 +1,6 @@
 /** Measures one VM image at Level 3 with two sizes of memory, against the same image at Level 2. */
 import { join } from "node:path";
+import type { Cluster } from "../../../chaos/index.ts";
 import { summarize } from "../../../harness/check/stats.ts";
 import { longestOf } from "../../../reports/model/figures.ts";
 import {
@@ -22,17 +23,36 @@ type Trial = Readonly<Record<"downtimeMs" | "writeMs" | "pauseMs" | "bytes", num
 const SMALL_MB = 256;
 const LARGE_MB = 1_024;
 const FILLED_MB = 768;
+const WRITES = 300;
+
+async function timeWrites(cluster: Cluster): Promise<readonly number[]> {
+  const redis = connectOnce(cluster);
+  const timesMs: number[] = [];
+  try {
+    while (timesMs.length < WRITES) {
+      const startedAt = performance.now();
+      await redis.set("timed", timesMs.length);
+      timesMs.push(performance.now() - startedAt);
+    }
+    return timesMs;
+  } finally {
+    redis.disconnect();
+  }
+}
 
 async function crash(image: string, level: 2 | 3, memoryMB: number): Promise<Trial> {
   const cluster = await startVm(image, { level, options: { ...REDIS_VM, memoryMB }, topology: {} });
   try {
+    // The first pass is a warm-up, because the VM has only just booted.
+    await timeWrites(cluster);
+    const writesMs = await timeWrites(cluster);
     await cluster.load("probe");
     await takeOver(cluster, (on) => cluster.inject({ fault: "kill-host", on }));
-    const { verdict, recovery, calmWriteMs, system } = await cluster.finish("served");
+    const { verdict, recovery, system } = await cluster.finish("served");
     return {
       hasPassed: verdict === "pass",
       downtimeMs: longestOf(recovery)?.measuredMs ?? Number.NaN,
-      writeMs: calmWriteMs?.p50 ?? Number.NaN,
+      writeMs: summarize(writesMs).p50 ?? Number.NaN,
       pauseMs: system?.figures?.["checkpointPauseMs"] ?? Number.NaN,
       bytes: system?.figures?.["checkpointBytes"] ?? Number.NaN,
     };
