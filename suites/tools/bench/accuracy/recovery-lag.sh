@@ -58,6 +58,7 @@ record &
 recording=$!
 replicate
 wait "$recording"
-node "$cli" limits --rtt 30ms --bandwidth 10Mbit --load iostat.txt --objective "rpo < 15m"
+# An undecided answer exits with 2, and still gives the lag.
+node "$cli" limits --rtt 30ms --bandwidth 10Mbit --load iostat.txt --objective "rpo < 15m" || (($? == 2))
 echo "The recovery site's worst lag on the thin link:"
 find .faultline -name events.ndjson -exec sed -n '/"delay-link"/,$p' {} + | grep -o '"worstMs":[0-9]*' | sort -t: -k2 -n | tail -1
