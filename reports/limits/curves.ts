@@ -110,6 +110,8 @@ export interface Judgement {
   readonly why: string | null;
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
+  /** The headline of an answer that only an assumption leaves undecided, such as "yes if ...". */
+  readonly condition?: string;
   /** The requests fell ever further behind `--rate`. */
   readonly isSaturated?: boolean;
   /** What a no is due to. */

@@ -17,8 +17,9 @@ export function needsFlushTime({ curves, recovery }: Findings): boolean {
   });
 }
 
-/** The answer, or its condition if only the flush time leaves it open. */
-export function conditionOf({ answer, yesWithinFlushMs }: Decision): string {
+/** The answer, or its condition if only an assumption leaves it open. */
+export function conditionOf({ answer, condition, yesWithinFlushMs }: Decision): string {
+  if (condition !== undefined) return condition;
   if (yesWithinFlushMs === undefined) return answer;
   return `yes if your disks flush within ${describeTime(yesWithinFlushMs)}`;
 }

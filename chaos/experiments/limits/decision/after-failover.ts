@@ -18,7 +18,8 @@ import {
   type Objective,
 } from "../../../../reports/limits/objective.ts";
 import { askedRtt, type Count, type Sweep } from "../../../../reports/limits/sweep.ts";
-import { answerFor, ofRequirement, worstOf } from "./decision.ts";
+import { merge } from "./cases.ts";
+import { answerFor, ofRequirement } from "./decision.ts";
 import { requestBytesOf } from "./estimate.ts";
 import { intervalOf, round } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
@@ -51,7 +52,7 @@ export function afterFailoverOf(
   const { estimates = {} } = points.find(({ setRttMs }) => setRttMs === cost.rttMs) ?? {};
   const request = { sweep, cost, trips, estimates };
   const all = objectives.flatMap((objective) => judged(objective, request) ?? []);
-  const worst = all.find((judgement) => judgement === worstOf(all));
+  const worst = merge(all);
   const limitMs = Math.min(...all.map(({ limitRttMs }) => limitRttMs ?? NaN));
   return {
     rttMs: cost.rttMs,

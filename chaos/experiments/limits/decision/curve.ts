@@ -32,6 +32,7 @@ import {
 } from "../../../../reports/limits/sweep.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
 import { resyncTimesOf } from "./capacity.ts";
+import { merge } from "./cases.ts";
 import { explained } from "./causes.ts";
 import { costOf } from "./cost.ts";
 import { judgeSamples } from "./coverage.ts";
@@ -44,7 +45,6 @@ import {
   REQUIREMENTS,
   undecided,
   unmetRequirement,
-  worstOf,
 } from "./decision.ts";
 import { figureOf } from "./estimate.ts";
 import { round, toEstimate } from "./figure.ts";
@@ -125,7 +125,7 @@ function mainCostOf(
 ): Cost | null {
   if (basis === undefined || basis.load?.isBytesOnly === true) return null;
   const latencies = objectives.filter(({ metric }) => "percentile" in metric);
-  const worst = worstOf(latencies.map((objective) => judge(point, objective, basis)));
+  const worst = merge(latencies.map((objective) => judge(point, objective, basis)));
   const { metric, bound = null } = latencies.find(({ text }) => text === worst?.objective) ?? {};
   if (metric !== undefined && "percentile" in metric) return costOf(metric, bound, point, basis);
   return (
@@ -183,21 +183,21 @@ function answersOf(
   const latencies = objectives.filter(({ metric }) => "percentile" in metric);
   const resyncs = objectives.filter(({ metric }) => metric.kind === "resync");
   const stretches = (sweep.stretchMeasurements ?? []).filter(({ level }) => level === asked.level);
-  const latency = worstOf([
+  const latency = merge([
     ...[asked, ...stretches].flatMap((point) =>
       latencies.map((objective) => judge(point, objective, basis)),
     ),
     ...(link === undefined ? [] : judgeWaits(link, asked, latencies, basis)),
   ]);
-  const throughput = worstOf(
+  const throughput = merge(
     [asked, ...stretches].flatMap((point) =>
       objectives
         .filter(({ metric }) => metric.kind === "throughput")
         .map((objective) => judge(point, objective, basis)),
     ),
   );
-  const bandwidth = worstOf([...judgeBandwidth(asked, basis), ...judgeSamples(sweep, asked)]);
-  const resync = worstOf([
+  const bandwidth = merge([...judgeBandwidth(asked, basis), ...judgeSamples(sweep, asked)]);
+  const resync = merge([
     ...judgeRoom(asked, basis).filter(({ answer }) => answer !== "yes"),
     ...resyncs.map((objective) => judge(asked, objective, basis)),
   ]);
@@ -224,16 +224,15 @@ function decisionOf(
   const unsafe = measured.find(({ violations }) => violations.length > 0);
   const own = decide(unsafe ?? asked, objectives, basis);
   const isResyncUntimed = sweep.dataBytes !== undefined && !asked.resync && own.answer === "yes";
-  const worst =
-    worstOf([
-      own,
-      ...(isResyncUntimed ? [undecided(REQUIREMENTS.room, "time", asked, basis)] : []),
-      ...judgeCrossing(sweep, curve),
-      ...judgeSamples(sweep, asked),
-      ...judgeStretch(sweep, asked, objectives),
-      ...(link === undefined ? [] : judgeInterruptions(link, asked)),
-      ...(link === undefined ? [] : judgeWaits(link, asked, objectives, basis)),
-    ]) ?? own;
+  const worst = merge([
+    own,
+    ...(isResyncUntimed ? [undecided(REQUIREMENTS.room, "time", asked, basis)] : []),
+    ...judgeCrossing(sweep, curve),
+    ...judgeSamples(sweep, asked),
+    ...judgeStretch(sweep, asked, objectives),
+    ...(link === undefined ? [] : judgeInterruptions(link, asked)),
+    ...(link === undefined ? [] : judgeWaits(link, asked, objectives, basis)),
+  ]);
   if (worst.answer !== "yes" || link?.stretch !== undefined)
     return { ...worst, holdsUpToRttMs: null };
   const holds =
@@ -344,7 +343,6 @@ export function pointOf(point: Measurement, objectives: readonly Objective[], sw
       at32: observed({ kind: "throughput", inFlight: 32 }, point),
     },
     meets: results.includes(false) ? false : results.includes(null) ? null : true,
-    answer:
-      worstOf([decide(point, objectives, basis), ...judgeSamples(sweep, point)])?.answer ?? null,
+    answer: merge([decide(point, objectives, basis), ...judgeSamples(sweep, point)]).answer,
   };
 }

@@ -20,6 +20,7 @@ import { describeBitRate, describeTime } from "../../../../reports/limits/units.
 import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
+import { merge } from "./cases.ts";
 import { bestCaseOf, figureOf } from "./estimate.ts";
 import { exact, type Figure, intervalOf, toEstimate } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
@@ -37,7 +38,6 @@ export const REQUIREMENTS = {
 
 /** The bytes that a bed counts are within this share of those of real packets. */
 const BYTES_ERROR = 0.02;
-const WORST_FIRST: readonly Answer[] = ["no", "undecided", "yes"];
 
 /** Checks every requirement and objective, and returns the worst result. */
 export function decide(
@@ -61,7 +61,7 @@ export function decide(
   }
   const judgements = objectives.map((objective) => judge(point, objective, basis));
   return (
-    worstOf(unmet ? [unmet, ...judgements] : judgements) ??
+    merge(unmet ? [unmet, ...judgements] : judgements) ??
     ofRequirement(REQUIREMENTS.bandwidth, "yes", null)
   );
 }
@@ -79,19 +79,7 @@ export function unmetRequirement(point: Measurement, basis?: Basis): Judgement |
     ...judgeService(point, basis),
     ...judgeRoom(point, basis),
   ];
-  return worstOf(all.filter(({ answer }) => answer !== "yes"));
-}
-
-/** The worst answer. Among equal ones a requirement comes first, then the smallest margin. */
-export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
-  const rank = ({ answer }: Judgement): number => WORST_FIRST.indexOf(answer);
-  // Requirements have no margin. One that is met sorts last. One that is not sorts first, because
-  // it is the likely cause of any missed objective.
-  const marginOf = ({ answer, margin }: Judgement): number =>
-    margin ?? (answer === "yes" ? Number.MAX_VALUE : -Number.MAX_VALUE);
-  return judgements.toSorted(
-    (left, right) => rank(left) - rank(right) || Math.sign(marginOf(left) - marginOf(right)),
-  )[0];
+  return merge(all.filter(({ answer }) => answer !== "yes"));
 }
 
 export function ofRequirement(name: string, answer: Answer, why: string | null): Judgement {

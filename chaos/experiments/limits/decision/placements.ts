@@ -7,8 +7,9 @@ import { meanOf, nameOf, type Objective } from "../../../../reports/limits/objec
 import { askedRtt, type RequestSeries, type Sweep } from "../../../../reports/limits/sweep.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
 import { isUnloaded, reachOf, tripsAt } from "./after-failover.ts";
+import { merge } from "./cases.ts";
 import { curveOf } from "./curve.ts";
-import { ofRequirement, REQUIREMENTS, worstOf } from "./decision.ts";
+import { ofRequirement, REQUIREMENTS } from "./decision.ts";
 
 /** One kind of request in one placement. */
 interface Judged {
@@ -71,7 +72,7 @@ function worseOf(first: Judged, second: Judged | undefined): Judged {
     judged.limitRttMs !== null ||
     (judged.curve.decision === null && judged.curve.outcome === "beyond");
   const hasLimit = limitsMs.includes(0) || (limitsMs.length > 0 && [first, second].every(isKnown));
-  const worst = worstOf([first, second].flatMap(({ curve }) => curve.decision ?? []));
+  const worst = merge([first, second].flatMap(({ curve }) => curve.decision ?? []));
   const isSecond =
     worst === undefined
       ? rankOf(second.curve) < rankOf(first.curve)

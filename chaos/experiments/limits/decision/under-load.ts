@@ -8,8 +8,9 @@ import { type Metric, meanOf, type Objective } from "../../../../reports/limits/
 import type { Basis, Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { isLinkFull, linkUseOf } from "./capacity.ts";
+import { merge } from "./cases.ts";
 import { costOf } from "./cost.ts";
-import { judge, worstOf } from "./decision.ts";
+import { judge } from "./decision.ts";
 import {
   closedLoopOf,
   countedUnitOf,
@@ -41,7 +42,7 @@ function loopOf(
   basis: Basis,
 ): ClosedLoop | null {
   const rates = objectives.filter(({ metric }) => metric.kind === "throughput");
-  const worst = worstOf(rates.map((objective) => judge(point, objective, basis)));
+  const worst = merge(rates.map((objective) => judge(point, objective, basis)));
   const { metric, bound = 0 } = rates.find(({ text }) => text === worst?.objective) ?? {};
   if (metric?.kind !== "throughput") return null;
   const { kind, inFlight } = metric;
