@@ -15,6 +15,7 @@ import { pause } from "../../harness/bed/process/deadline.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Address } from "../../harness/rig/connection.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { addSecretPattern } from "../../harness/support/secrets.ts";
 import { loadGuest } from "../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../harness/workload/registry.ts";
 import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/inputs.ts";
@@ -129,6 +130,9 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       return { id: faults.push(injected) - 1, target: injected.target, at: injected.at };
     }),
   heal: (id) => withCluster(async () => faults[id]?.heal()),
+  addSecrets(patterns) {
+    for (const pattern of patterns) addSecretPattern(pattern);
+  },
   async loadRequests(workload, inputs) {
     if (inputs !== null) {
       writeFileSync(SENT_INPUTS, JSON.stringify(inputs), { mode: 0o600 });

@@ -26,10 +26,12 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import * as v from "valibot";
+import { readSecrets } from "../../node/native/secrets.ts";
 import { isFields } from "../record/parse.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
 import { HarnessError } from "../support/errors.ts";
+import { addSecretPattern, hideSecrets } from "../support/secrets.ts";
 import { guestEndpoint, KV_CLIENT } from "./clients/guest-endpoint.ts";
 import type { GuestClient } from "./contract.ts";
 import { VALUE_BYTES } from "./generator.ts";
@@ -78,6 +80,7 @@ const WorkloadFileSchema = v.object({
   client: v.optional(v.custom<GuestClient>(isFields), KV_CLIENT),
   /** Holds a `SetupRecord`, if the harness has sent the request file's setup. */
   setupFile: v.optional(v.string()),
+  secretsFile: v.optional(v.string()),
   historyFile: v.pipe(v.string(), v.minLength(1)),
   /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
   runStartUs: count,
@@ -185,6 +188,7 @@ async function startLoad(
 
 async function main(): Promise<void> {
   const file = fileFromArguments();
+  for (const pattern of readSecrets(file.secretsFile)) addSecretPattern(pattern);
   const now = (): number => Number(process.hrtime.bigint() / 1_000n) - file.runStartUs;
   const history = openHistory(file.historyFile);
   const { scenario, seed } = file;
@@ -232,7 +236,7 @@ async function main(): Promise<void> {
     .on("close", leave);
 
   const onError = ({ message, hint, code }: HarnessError): void =>
-    tell({ failed: message, hint, code }, leave);
+    tell({ failed: hideSecrets(message), hint, code }, leave);
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
   const telling = tellCounts(workload);

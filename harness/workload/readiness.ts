@@ -5,6 +5,7 @@
 
 import type { Clock, Endpoint } from "../rig/connection.ts";
 import { HarnessError } from "../support/errors.ts";
+import { hideSecrets } from "../support/secrets.ts";
 import { isUrl } from "./registry.ts";
 
 const PING_EVERY_US = 2_000;
@@ -54,6 +55,6 @@ export async function awaitService(
         "the system",
         `${REFUSED_LOGIN.test(why) ? FOR_LOGIN : IF_SLOW} Its log is in the run folder.`,
       ];
-  const message = `${subject} gave no good reply within ${readyMs / 1_000} s (${why})`;
+  const message = `${subject} gave no good reply within ${readyMs / 1_000} s (${hideSecrets(why)})`;
   throw new HarnessError("WORKLOAD_FAILED", message, { hint });
 }

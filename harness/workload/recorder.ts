@@ -7,6 +7,7 @@
 import { invariant } from "../../node/core/invariant.ts";
 import { ABORTED, type HistoryLine, type HistoryPhase, type Micros } from "../record/types.ts";
 import type { SystemSession } from "../rig/connection.ts";
+import { hideSecrets } from "../support/secrets.ts";
 import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { excerptOf } from "./reply-excerpt.ts";
@@ -149,7 +150,7 @@ function endLine(
   common: { readonly at: Micros; readonly process: number; readonly op: number },
 ): HistoryLine {
   if (ending.kind !== "ok") {
-    const failed = { type: ending.kind, ...common, error: ending.error };
+    const failed = { type: ending.kind, ...common, error: hideSecrets(ending.error) };
     return ending.body ? { ...failed, body: excerptOf(ending.body) } : failed;
   }
   const line = { type: "ok", ...common, value: ending.value } as const;

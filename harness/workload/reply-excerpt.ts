@@ -10,14 +10,13 @@ const HTML_START = /^\s*<(?:!doctype html|html|head|body|div|h1|p|br|b)\b/i;
 const INVISIBLE_ELEMENT = /<(style|script|title)\b[\s\S]*?(?:<\/\1>|$)/gi;
 const TAG = /<[^<>]*>/g;
 
-/** One line, without markup and without the secrets that the workload knows. */
+/** One line, without markup and without secrets. */
 export function excerptOf(body: string): string {
-  const start = hideSecrets(body.slice(0, FAILED_BODY_READ_MAX));
+  const start = hideSecrets(body).slice(0, FAILED_BODY_READ_MAX);
   const text = HTML_START.test(start)
     ? start.replace(INVISIBLE_ELEMENT, "").replace(TAG, " ")
     : start;
   const line = text.replace(/\s+/g, " ").trim();
   if (line.length <= EXCERPT_LENGTH_MAX) return line;
-  // The system hides its own secrets later, and would not recognize half of one.
   return `${line.slice(0, EXCERPT_LENGTH_MAX).replace(/[^\s"]*$/, "")}…`;
 }

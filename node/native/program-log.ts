@@ -3,6 +3,7 @@
  * `add`, which appends it to a file and keeps what could explain a failure.
  */
 import { appendFileSync, renameSync, statSync } from "node:fs";
+import { hideMatches } from "./secrets.ts";
 
 /** The tail must fit into a one-line error message. */
 const LINES_KEPT = 3;
@@ -21,11 +22,13 @@ const TRACE_LINES_MAX = 100;
 export class ProgramLog {
   isVolumeFull = false;
   readonly #file: string;
+  readonly #secrets: readonly RegExp[];
   readonly #last: string[] = [];
   /** Bytes appended since the file's size was last checked. The first line causes a check. */
   #uncheckedBytes = FILE_BYTES_MAX;
 
-  constructor(file: string) {
+  constructor(file: string, secrets: readonly RegExp[] = []) {
+    this.#secrets = secrets;
     this.#file = file;
   }
 
@@ -47,8 +50,9 @@ export class ProgramLog {
     return this.#last.some((line) => PANIC.test(line));
   }
 
-  add(line: string): void {
-    this.isVolumeFull ||= FULL.test(line);
+  add(output: string): void {
+    const line = hideMatches(output, this.#secrets);
+    this.isVolumeFull ||= FULL.test(output);
     if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > TRACE_LINES_MAX)
       this.#last.shift();
     try {

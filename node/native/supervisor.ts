@@ -8,6 +8,7 @@ import type { Shutdown } from "../block/qemu-monitor.ts";
 import { invariant } from "../core/invariant.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
+import { readSecrets } from "./secrets.ts";
 import { StartProgress } from "./start-progress.ts";
 
 export type Report = (what: string, fields: Readonly<Record<string, unknown>>) => void;
@@ -30,7 +31,7 @@ export interface Exit {
 export interface SupervisorOptions {
   readonly file: Pick<
     NativeFile,
-    "name" | "logFile" | "imageBytes" | "startMs" | "waitsForProgress"
+    "name" | "logFile" | "secretsFile" | "imageBytes" | "startMs" | "waitsForProgress"
   >;
   readonly volumeBytes: number;
   /** How often the VM has rebooted or been powered on since it last served. */
@@ -67,7 +68,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    this.#log = new ProgramLog(options.file.logFile);
+    this.#log = new ProgramLog(options.file.logFile, readSecrets(options.file.secretsFile));
   }
 
   get phase(): Phase {

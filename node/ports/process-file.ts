@@ -123,6 +123,8 @@ const native = v.object({
   ),
   /** Holds the passwords of a compose service, for a ping that needs one. */
   loginFile: v.optional(path),
+  /** Holds the patterns to hide in its output (node/native/secrets.ts). */
+  secretsFile: v.optional(path),
   /** Deadline from the boot to being ready. */
   startMs: positive,
   /** `startMs` counts from the guest's last progress instead. */

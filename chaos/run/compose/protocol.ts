@@ -8,6 +8,7 @@ import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
+import type { SecretPattern } from "../../../harness/support/secrets.ts";
 import type { SentInputs } from "../../../harness/workload/requests/inputs.ts";
 import type { Proof } from "../../faults/fault.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -41,6 +42,8 @@ export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   waitFor(what: "redundant" | "served" | "caller", withinMs: number | string | null): Promise<void>;
   inject(fault: HandFault): Promise<{ id: number; target: string; at: Micros }>;
   heal(id: number): Promise<void>;
+  /** Registers the secrets of the user's files. Call it first. */
+  addSecrets(patterns: readonly SecretPattern[]): void;
   /** Loads the request file or URL that the user named. Call it before the job. */
   loadRequests(workload: string, inputs: SentInputs | null): Promise<void>;
   /** Whether a service of the application has opened this port. */

@@ -16,11 +16,11 @@ import { CONTROLLER } from "../../../harness/bed/compose/run-file.ts";
 import { startTimeoutIn } from "../../../harness/bed/process/start-timeout.ts";
 import type { ClientAddress, ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { sharedSecrets } from "../../../harness/support/secrets.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { type Deployed, deploy, type ProjectContext, withProgress } from "./deploy.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
-import { redactJson, redactRecord } from "./service-run.ts";
 
 const WORKER = ["node", "/app/dist/chaos/cli/compose-worker.js"];
 
@@ -57,7 +57,6 @@ export async function startSession<Job = never, Result = unknown>(
     { progress, update, startApplication },
     child.stdout,
     child.stdin,
-    around && ((line) => redactJson(line, project.deployment.redact)),
   );
   void text(child.stderr).then((stderr) => {
     const why = `the controller container ended:${project.excerpt(stderr)}`;
@@ -85,7 +84,7 @@ export async function startSession<Job = never, Result = unknown>(
       }
     },
   };
-  if (application !== undefined) await sendRequests(session, workload);
+  if (around !== undefined) await sendInputs(session, application && workload);
   return session;
 }
 
@@ -108,11 +107,14 @@ function startWorker(
   return child;
 }
 
-async function sendRequests<Job, Result>(
+/** @param workload absent if the application does not run */
+async function sendInputs<Job, Result>(
   session: Session<WorkerCalls<Job, Result>>,
-  workload: string,
+  workload: string | undefined,
 ): Promise<void> {
   try {
+    await session.worker.addSecrets(sharedSecrets());
+    if (workload === undefined) return;
     await session.worker.loadRequests(workload, traitsOf(workload).requests?.inputs() ?? null);
   } catch (error: unknown) {
     await session.end(undefined);
@@ -121,7 +123,7 @@ async function sendRequests<Job, Result>(
 }
 
 async function saveRecord(
-  { project, file, around, application }: Deployed,
+  { project, file, application }: Deployed,
   worker: Pick<Session["worker"], "$closed" | "record">,
   { folder, hasFailed }: { readonly folder: string; readonly hasFailed: boolean },
 ): Promise<void> {
@@ -132,12 +134,7 @@ async function saveRecord(
     writeFileSync(join(folder, "compose.log"), `${redact(logs)}\n`);
   }
   if (worker.$closed) return;
-  const files = await worker.record();
-  try {
-    unpackFiles(files, folder);
-  } finally {
-    if (around !== undefined) redactRecord(folder, redact);
-  }
+  unpackFiles(await worker.record(), folder);
 }
 
 async function removeProject(

@@ -4,12 +4,10 @@ import type { Readable, Writable } from "node:stream";
 import { type BirpcReturn, createBirpc } from "birpc";
 import { decodeError, encodeError, type SentError } from "../../support/errors.ts";
 
-/** @param filter rewrites each received line */
 export function connectRpc<Remote extends object, Own extends object>(
   own: Own,
   input: Readable,
   output: Writable,
-  filter: (line: string) => string = (line) => line,
 ): BirpcReturn<Remote, Own> {
   // A peer that has gone shows as the end of `input`.
   const ignore = (): void => undefined;
@@ -19,7 +17,7 @@ export function connectRpc<Remote extends object, Own extends object>(
     post: (line: string) => void output.write(`${line}\n`),
     on: (take) => void createInterface({ input }).on("line", take).on("error", ignore),
     serialize: (message) => JSON.stringify(message, replace),
-    deserialize: (line: string): unknown => JSON.parse(filter(line), revive),
+    deserialize: (line: string): unknown => JSON.parse(line, revive),
   });
 }
 

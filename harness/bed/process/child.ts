@@ -2,12 +2,14 @@
  * Spawns a run's OS processes, each in its own process group. `spawnChild` returns a `Child`, which
  * can be signalled and reports whether its exit was expected.
  */
+
 import { createWriteStream, existsSync, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 import { execa } from "execa";
 import type { ProcessExit } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { readOrEmpty } from "../../support/read-or-empty.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 import { within } from "./deadline.ts";
 
 export interface ChildOptions {
@@ -132,7 +134,7 @@ export function waitForEnd(child: Child, withinMs: number): Promise<boolean> {
 
 /** Last lines of a text file, joined by ` | `; empty when there is none. For error messages. */
 export function lastLines(file: string, count = 4): string {
-  const tail = readOrEmpty(file).slice(-2_000).trim();
+  const tail = hideSecrets(readOrEmpty(file)).slice(-2_000).trim();
   // Erlang ends its lines with CR LF, and puts empty ones between them.
   const lines = tail.split(/[\r\n]+/);
   return lines.slice(-count).join(" | ");

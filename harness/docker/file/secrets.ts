@@ -1,9 +1,12 @@
 /**
  * Finds the secrets of a compose file, which must not appear in a record, report or log.
- * `redactorOf` returns a function that replaces them in any text.
+ * `redactorOf` returns a function that replaces them in any text, and registers them for
+ * `hideSecrets`.
  */
 
 import { unescape as decoded } from "node:querystring";
+import { hideMatches } from "../../../node/native/secrets.ts";
+import { addSecretPattern, literalPattern } from "../../support/secrets.ts";
 import type { Config, Env } from "./deployment.ts";
 import { contentOf, type Given, sourcesOf, type Variable } from "./sources.ts";
 
@@ -58,18 +61,38 @@ export function redactorOf(given: Given, env: Env, config?: Config): (text: stri
   const { text: source, variables: ofFiles } = sourcesOf(given, env);
   const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
   const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));
-  const ofShell = Object.entries(env).filter(([name]) => used.has(name) || isSecretName(name));
+  const ofShell = Object.entries(env).filter(([name]) => used.has(name));
   const ofSecrets = Object.values(config?.secrets ?? {}).flatMap(({ file, environment }) => [
     contentOf(file),
     env[environment ?? ""],
     ...ofFiles.flatMap(([name, value]) => (name === environment ? value : [])),
   ]);
-  const secrets = [
+  const variables = [
     ...ofFiles,
     ...ofShell,
     ...ofSecrets.map((value) => ["secret", value] as const),
     ...variablesOf(config),
-  ].flatMap(([name, value]) => secretsIn(name, value?.trim() ?? "", source));
+  ];
+  const unused = Object.entries(env).filter(([name]) => isSecretName(name));
+  const ofStack = patternsOf(variables, source, config);
+  // Docker or a client may quote the shell's other secrets, but no container gets them.
+  const ofCaller = patternsOf(unused, source, config);
+  if (config !== undefined) {
+    for (const pattern of ofStack) addSecretPattern(pattern);
+    for (const pattern of ofCaller) addSecretPattern(pattern, false);
+  }
+  return (text) => hideMatches(text, [...ofStack, ...ofCaller]);
+}
+
+/** One pattern for all secrets among the variables, or none. */
+function patternsOf(
+  variables: readonly Variable[],
+  source: string,
+  config: Config | undefined,
+): readonly RegExp[] {
+  const secrets = variables.flatMap(([name, value]) =>
+    secretsIn(name, value?.trim() ?? "", source),
+  );
   const names = Object.entries(config?.services ?? {}).flatMap(([name, { image = "" }]) => [
     name,
     image,
@@ -81,9 +104,7 @@ export function redactorOf(given: Given, env: Env, config?: Config): (text: stri
   const patterns = [...new Set(forms)]
     .sort((left, right) => right.length - left.length)
     .map((secret) => patternOf(secret, COMMON.test(secret) || names.includes(secret)));
-  if (patterns.length === 0) return (text) => text;
-  const pattern = new RegExp(patterns.join("|"), "g");
-  return (text) => text.replace(pattern, "[secret]");
+  return patterns.length === 0 ? [] : [new RegExp(patterns.join("|"), "g")];
 }
 
 function isSecretName(name: string): boolean {
@@ -141,7 +162,7 @@ function secretsIn(name: string, value: string, source: string): readonly string
 
 /** A secret that could be part of a word or a number is hidden only where it stands alone. */
 function patternOf(secret: string, isCommon: boolean): string {
-  const literal = secret.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const literal = literalPattern(secret);
   if (!isCommon && !/^([A-Z]?[a-z]{1,11}|\d{1,7}|\w{1,5})$/.test(secret)) return literal;
   return `(?=${literal})${isCommon ? BEFORE_PASSWORD : WORD_START}${literal}${WORD_END}`;
 }

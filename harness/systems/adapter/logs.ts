@@ -1,8 +1,10 @@
 /** Reads a node's output: new lines for the run's events, and the cause of a failed start. */
+
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { lastLines } from "../../bed/process/child.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 
 /** A node that logs every request must not swamp the record. */
 const BURST_LINES = 200;
@@ -34,7 +36,7 @@ export class LogTail {
     const earned = ((at - this.#readAt) / 1e6) * LINES_PER_SECOND;
     this.#allowance = Math.min(BURST_LINES, this.#allowance + earned);
     this.#readAt = at;
-    const lines = this.#newLines();
+    const lines = this.#newLines().map(hideSecrets);
     // After a flood, lines resume in runs that are long enough to make sense.
     const isHeld = this.#omitted > 0 && this.#allowance < LINES_PER_SECOND;
     const kept = isHeld ? [] : lines.slice(0, Math.floor(this.#allowance));

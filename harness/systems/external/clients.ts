@@ -25,7 +25,6 @@ import { READY_MS, RunningLoad } from "../../workload/workload.ts";
 import { StayingReader } from "./deposed.ts";
 import { examine } from "./examine.ts";
 import { type NodeClient, PROBE_PERIOD_MS } from "./protocols/contract.ts";
-import { redacted } from "./redacted.ts";
 import { type HistoryBed, RunHistory } from "./run-history.ts";
 import type { Servers } from "./servers.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
@@ -208,7 +207,7 @@ export class ExternalClients {
     this.#startAtFirstPeer();
     const history = new RunHistory(this.#bed);
     const write = (line: HistoryLine): void => {
-      history.write(redacted(line, redact));
+      history.write(line);
     };
     const endpointAt = (site: SiteName): Endpoint => ({
       ...this.#servers.endpoint(site),

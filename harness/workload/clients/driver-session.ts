@@ -16,6 +16,7 @@ import {
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import { messageOf } from "../../support/errors.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 import { OWN_OPERATION, toJson } from "../choice.ts";
 import type { Ending } from "../contract.ts";
 
@@ -132,7 +133,7 @@ export class DriverSession<Where> implements SystemSession {
     await pause(afterMs);
     if (this.#isClosed || generation !== this.#generation) return;
     const client = await this.#driver.connect(this.#where).catch((error: unknown) => {
-      this.connectError = messageOf(error);
+      this.connectError = hideSecrets(messageOf(error));
       return null;
     });
     if (client === null || generation !== this.#generation) {

@@ -1,8 +1,6 @@
 /** When an HTTP request fails, the history keeps an excerpt of the reply, with secrets hidden. */
 import t from "tap";
-import { encodeHistoryLine } from "../../../harness/record/json.ts";
 import { addSecret } from "../../../harness/support/secrets.ts";
-import { redacted } from "../../../harness/systems/external/redacted.ts";
 import { excerptOf } from "../../../harness/workload/reply-excerpt.ts";
 
 await t.test("an error page is reduced to its text, and JSON stays as it is", async (t) => {
@@ -16,7 +14,4 @@ await t.test("secrets are hidden, and a long body does not end inside one", asyn
   addSecret("excerpt-token-1234");
   t.equal(excerptOf("bad token excerpt-token-1234"), "bad token [secret]");
   t.match(excerptOf(`${"word ".repeat(118)}the-stack's-own-password`), /word …$/);
-  const line = { type: "info", at: 1, process: 1, op: 1, error: "x", body: "as hunter2" } as const;
-  const stored = encodeHistoryLine(redacted(line, (text) => text.replace("hunter2", "[secret]")));
-  t.match(JSON.parse(stored), { body: "as [secret]" });
 });

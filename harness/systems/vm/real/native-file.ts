@@ -17,7 +17,7 @@ import type { FileBase, FileContext } from "./run-files.ts";
 export function nativeOf(
   name: string,
   base: FileBase,
-  { spec, env }: FileContext,
+  { spec, env, files }: FileContext,
 ): NativeFile | undefined {
   const guest = configuredGuestOf(spec);
   const program = programOf(guest);
@@ -31,6 +31,7 @@ export function nativeOf(
   const host = { address, logFile, env, isolation };
   return {
     ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
+    secretsFile: files.secretsFile,
     ...(guest.kind === "service" && { isContainer: true, loginFile: LOGIN_FILE }),
     ...(guest.kind === "image" && { imageBytes: guest.imageBytes, checkpoints: guest.checkpoints }),
   };

@@ -115,7 +115,7 @@ function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
 }
 
 function startClients(
-  { bed, options }: Nodes,
+  { bed, options, files }: Nodes,
   run: Run,
   spec: WorkloadSpec,
   onProgress?: (line: string) => void,
@@ -134,6 +134,7 @@ function startClients(
     spec,
     targets,
     setupFile: saveSetup(bed.real),
+    secretsFile: files.secretsFile,
     runDir: bed.real.runDir,
     clock: bed.clock,
     scenario: run.scenario,

@@ -2,6 +2,7 @@
  * Writes the files that a cluster's processes start from: the run's secret, and one configuration
  * file each (node/ports/process-file.ts). A system supplies those of its hosts and services.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import { vmName } from "../../../record/by-vm.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { hasSecrets, sharedSecrets } from "../../../support/secrets.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
 import { guestRouteOf } from "./guest-route.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
@@ -26,6 +28,8 @@ export interface RunFiles {
   readonly cluster: string;
   readonly secret: string;
   /** By process name: the file given to it with `--file`. */
+  /** Holds the patterns of the user's secrets, if there are any. */
+  readonly secretsFile: string;
   readonly processFiles: ReadonlyMap<string, string>;
   /** The first VM's files by host, in host order. */
   readonly disks: ReadonlyMap<string, string>;
@@ -40,7 +44,7 @@ export interface FileContext {
   readonly guest: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly plan: AddressPlan;
-  readonly files: Pick<RunFiles, "disks" | "stores">;
+  readonly files: Pick<RunFiles, "disks" | "stores" | "secretsFile">;
 }
 
 /** How a system configures its hosts and services. */
@@ -74,7 +78,8 @@ export function writeRunFiles(
   );
   refuseOtherDr([...disks.values()], options.spec.dr !== undefined);
   claimForGuest(diskOwners.map(dataDirOf), options.spec);
-  const context = { ...options, plan, files: { disks, stores } };
+  const secretsFile = join(privateDir, "user-secrets");
+  const context = { ...options, plan, files: { disks, stores, secretsFile } };
   const files = [...plan.control].map(([name, control]): readonly [string, ProcessFile] => {
     const logFile = platform.logFileOf(name);
     const base = { schema: 1, cluster, secretFile, control, logFile } as const;
@@ -87,6 +92,8 @@ export function writeRunFiles(
   try {
     mkdirSync(privateDir, { recursive: true, mode: OWNER_ONLY_FOLDER });
     writeFileSync(secretFile, secret, { mode: OWNER_ONLY });
+    if (hasSecrets())
+      writeFileSync(secretsFile, JSON.stringify(sharedSecrets()), { mode: OWNER_ONLY });
     for (const [name, content] of files) {
       const replace = (key: string, value: unknown): unknown =>
         key === "address" && typeof value === "string"
@@ -101,7 +108,7 @@ export function writeRunFiles(
       cause,
     });
   }
-  return { cluster, secret, processFiles, disks, stores };
+  return { cluster, secret, secretsFile, processFiles, disks, stores };
 }
 
 /** The first VM's file is `a.disk`. The others are beside it: `a.vm2.disk`. */

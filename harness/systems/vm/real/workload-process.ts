@@ -61,6 +61,7 @@ export interface WorkloadOptions {
   readonly targets: readonly SiteTarget<Endpoint>[];
   readonly client: GuestClient;
   readonly setupFile?: string | undefined;
+  readonly secretsFile?: string;
   readonly runDir: string;
   readonly clock: RunClock;
   readonly scenario: string;
@@ -78,9 +79,10 @@ export interface WorkloadOptions {
  * @throws HarnessError WORKLOAD_FAILED if it exits, sends an invalid message or times out
  */
 export async function startWorkloadProcess(options: WorkloadOptions): Promise<Workload> {
-  const { spec, targets, client, setupFile, runDir, clock, scenario, seed } = options;
+  const { spec, targets, client, setupFile, secretsFile, runDir, clock, scenario, seed } = options;
   const history = { historyFile: join(runDir, RUN_FILES.history), runStartUs: clock.startUs };
-  const content = { schema: 1, spec, targets, client, setupFile, ...history, scenario, seed };
+  const files = { setupFile, secretsFile };
+  const content = { schema: 1, spec, targets, client, ...files, ...history, scenario, seed };
   const file = join(runDir, "workload.json");
   writeFileSync(file, `${JSON.stringify(content, null, 2)}\n`);
   const child = await spawnChild({

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import * as v from "valibot";
 import { notesOn } from "../../../../chaos/cli/start/init/protect.ts";
-import { redactJson } from "../../../../chaos/run/compose/service-run.ts";
 import {
   type Config,
   configSchema,
@@ -170,15 +169,6 @@ await t.test("only a change of a copied setting outdates the generated file", as
     );
   t.same(changedSettings(print(""), print("command: other, environment: [A=1]")), []);
   t.same(changedSettings(print("user: a"), print("ports: [1]", "18")), ["image", "user", "ports"]);
-});
-
-await t.test("a secret is hidden in a record's texts, and its numbers stay", async (t) => {
-  const json = JSON.stringify({ at: 1234, why: 'said "1234"', warnings: ["[1234]"] }, null, 2);
-  t.same(JSON.parse(redactJson(json, redact)), {
-    at: 1234,
-    why: 'said "[secret]"',
-    warnings: ["[[secret]]"],
-  });
 });
 
 await t.test("an included service and a dependency with a profile are refused", async (t) => {
