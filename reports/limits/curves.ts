@@ -147,6 +147,8 @@ export const DOUBTS = {
   firewall: "lost packets cost more across the distance than this bed can show",
   tail: "it depends on how often real TCP waits for a lost packet",
   size: "the size of a write is only assumed",
+  unit: "the recording names no unit",
+  rewrites: "every byte was counted, but a log rewrites its last block, which the copy sends once",
   burst: "a sample is long enough to hide a burst that misses it",
   gap: "the time that the recording does not cover can hide a burst that misses it",
   link: "it depends on when the link's outages and slow stretches meet the load",
@@ -263,6 +265,8 @@ export interface Curve {
   };
   /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
   readonly obstacle?: Judgement;
+  /** For a range: what its result assumes about a recording, at every distance. */
+  readonly condition?: string;
   /** If the flush time is unknown: the curves of the fastest and the slowest, which this combines. */
   readonly byFlush?: readonly [fast: FlushEnd, slow: FlushEnd];
   /** For a whole application: the curves of its two placements, of which this is the worse. */
@@ -291,7 +295,7 @@ export interface Lag {
   /** Null if the lag keeps growing. */
   readonly worstMs: number | null;
   readonly p95Ms: number | null;
-  /** A backlog meets a gap or an end of the recording, so the lag may be longer. */
+  /** A backlog meets an end of the recording, so the lag may be longer. */
   readonly isOpenEnded?: boolean;
   /** For a recording: when the lag is worst, and since when the copy is behind by then. */
   readonly worstAt?: string;
@@ -326,6 +330,8 @@ export interface Recovery {
   /** Null without an objective for `rpo`. */
   readonly decision: Decision | null;
   readonly boundMs?: number;
+  /** The objective is met if no gap of the recording hides more. */
+  readonly gapBytes?: number;
   /** The slowest link that gets a yes, in bytes a second. Null if none does. */
   readonly leastBandwidth: number | null;
   /** A slower link gets a no. Null if every link does. */

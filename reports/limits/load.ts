@@ -28,6 +28,15 @@ export const recordingSchema = v.pipe(
     gaps: v.optional(v.array(v.object({ sample: amount, forMs: v.nullable(amount) }))),
     /** The rate of a first report of iostat, if it is above every sample. */
     leftOutPeak: v.optional(amount),
+    /** The name of a column without a unit, which was read as bytes a second. */
+    unitless: v.optional(v.string()),
+    /** Each sample is a mean that also covers this much time before it. */
+    overlapMs: v.optional(amount),
+    /**
+     * The most that is written in a gap, and the most that each flush writes again. Up to release
+     * 0.9.0, a gap could hide anything and no block counted as rewritten.
+     */
+    ranges: v.optional(v.object({ gapBytesPerSecond: amount, logPageBytes: amount })),
   }),
   v.check(({ bytesPerSecond, lengthsMs }) => bytesPerSecond.length === lengthsMs.length),
 );
@@ -65,6 +74,20 @@ export function describeMoment(atMs: number, { anchors }: Series): string {
   const time =
     new Date(clockMs % DAY_MS).toISOString().slice(11, 19) + (days > 0 ? ` +${days}d` : "");
   return anchor === undefined ? `${time} from the start` : `${anchor.date} ${time}`.trim();
+}
+
+/** Such as "the gap of 1 s after 08:10:00". Of several gaps, it gives the time of the longest. */
+export function describeGaps(recording: Recording, which: "each" | "one" = "each"): string {
+  const { gaps = [], lengthsMs } = recording;
+  const { sample, forMs } = gaps.reduce((longest, gap) =>
+    (gap.forMs ?? Infinity) > (longest.forMs ?? Infinity) ? gap : longest,
+  );
+  const atMs = spanOf({ ...recording, lengthsMs: lengthsMs.slice(0, sample) });
+  const length = forMs === null ? "" : `of ${describeTime(forMs)} `;
+  const when = `${length}after ${describeMoment(atMs, recording)}`;
+  return gaps.length === 1
+    ? `the gap ${when}`
+    : `${which} of ${gaps.length} gaps (the longest ${when})`;
 }
 
 /** @param hasPeak false if the answer gives the peak elsewhere */

@@ -4,8 +4,9 @@ import type { Fact } from "../model/fact.ts";
 import { describeAtMost } from "./answer.ts";
 import type { Decision, Findings, Lag, LinkAlone, Recovery } from "./curves.ts";
 import { conditionOf } from "./flush-range.ts";
+import { describeGaps } from "./load.ts";
 import type { Sweep } from "./sweep.ts";
-import { describeBitRate, describeBytes, describeLatency } from "./units.ts";
+import { describeBitRate, describeBytes, describeBytesAtMost, describeLatency } from "./units.ts";
 
 /** Two bandwidths of three digits can differ by this ratio through rounding alone. */
 const ROUNDING = 1.011;
@@ -29,8 +30,9 @@ function describeUse({ needed, capacity, limitedBy }: Lag, { recording }: Sweep)
 }
 
 /** Empty for a no, which the upper bound cannot change. */
-function describeCeiling({ answer, estimate }: Decision): string {
-  if (answer === "no" || estimate === null || !estimate.isBounded) return "";
+function describeCeiling({ answer, doubt, estimate }: Decision): string {
+  if (answer === "no" || doubt === "rewrites" || estimate === null || !estimate.isBounded)
+    return "";
   const ceiling = describeLatency(estimate.high);
   return ceiling === describeLatency(estimate.value) ? "" : `Its upper bound is ${ceiling}.`;
 }
@@ -49,8 +51,13 @@ export function describeRecovery({ recovery, sweep }: Findings): string {
   if (!recovery?.decision) return "";
   const { objective, answer, why, cause, remedy, holdsUpToRttMs } = recovery.decision;
   if (answer === "undecided") return `"${objective}" is undecided: ${why}. ${remedy}.`;
+  const { gapBytes } = recovery;
+  const gaps =
+    gapBytes === undefined || sweep.recording === undefined
+      ? ""
+      : ` To miss it, ${describeGaps(sweep.recording, "one")} would have to hide over ${describeBytesAtMost(gapBytes)}.`;
   if (answer === "yes")
-    return `"${objective}" is met${sweep.wan?.bytesPerSecond === null ? ", on a link without a limit" : ""}.`;
+    return `"${objective}" is met${sweep.wan?.bytesPerSecond === null ? ", on a link without a limit" : ""}.${gaps}`;
   const reach =
     holdsUpToRttMs === null ? "" : ` It is met up to ${describeAtMost(holdsUpToRttMs, sweep)}.`;
   return `"${objective}" is missed.${reach} Cause: ${cause}. ${remedy}.`;
@@ -116,11 +123,15 @@ function linkAloneFactOf({ needed, withBursts }: LinkAlone, size: string): Fact 
 export function describeLagMethod({ recovery, sweep }: Findings): string {
   if (!recovery?.decision || recovery.lag === null) return "";
   if (sweep.recording === undefined)
-    return `The lag is the worst in an hour of random arrivals. It counts ${sweep.isDatabase === true ? "the log only" : "the bytes of a short run"}: record the whole disk for --load.`;
-  const { source, gaps } = sweep.recording;
+    return `The lag is the worst in an hour of random arrivals. It counts ${sweep.isDatabase === true ? "the log only, in whole blocks" : "the bytes of a short run"}: record the whole disk for --load.`;
+  const { source, gaps, ranges } = sweep.recording;
   if (source !== undefined && gaps === undefined && recovery.decision.answer === "yes")
     return "This stored sweep does not say what its recording left out, so its yes may be wrong. Ask again with --load.";
+  const rewrites =
+    ranges !== undefined && recovery.decision.answer === "no"
+      ? " The no also holds if a log rewrites a page at each flush."
+      : "";
   const pace = source === undefined ? "has no bursts" : "is even within a sample";
   const inGaps = (gaps?.length ?? 0) > 0 ? ", and nothing is written in the gaps" : "";
-  return `The lag holds if the load ${pace}${inGaps}. It errs high where blocks are written again before they are sent, because every byte counts.`;
+  return `The lag holds if the load ${pace}${inGaps}. It errs high where blocks are written again before they are sent, because every byte counts.${rewrites}`;
 }

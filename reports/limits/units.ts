@@ -37,6 +37,11 @@ export function describeBytes(bytes: number): string {
   return `${short(bytes / 1_000 ** power)} ${units[power]}`;
 }
 
+/** Rounded down, for a size that must not be exceeded. */
+export function describeBytesAtMost(bytes: number): string {
+  return describeBytes(floored(bytes, 2 - Math.floor(Math.log10(Math.max(100, bytes)))));
+}
+
 export function describeBitRate(bytesPerSecond: number): string {
   const megabits = (8 * bytesPerSecond) / 1e6;
   return megabits < 1_000 ? `${short(megabits)} Mbit/s` : `${short(megabits / 1_000)} Gbit/s`;

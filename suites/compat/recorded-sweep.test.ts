@@ -17,3 +17,15 @@ await t.test("--from gives the released answers, and says that a yes may be wron
   }
   t.match((await commandHere(dir, "limits", "--from", "rpo.json")).out, /yes\s+may\s+be\s+wrong/);
 });
+
+await t.test("the recordings of release bbc9cac5 keep their answers", async (t) => {
+  const dir = t.testdir(unpacked("bbc9cac5/recorded-sweep"));
+  for (const [name, status, printed] of [
+    ["rpo", 0, { answer: "30 ms round trip: no" }],
+    ["gap", 2, { recovery: { decision: { answer: "undecided", doubt: "gap" } } }],
+    ["mirror", 0, { answer: "30 ms round trip: yes for bandwidth" }],
+  ] as const) {
+    const ended = await commandHere(dir, "limits", "--from", `${name}.json`, "--json");
+    t.has([ended.status, JSON.parse(ended.out)], [status, printed], name);
+  }
+});

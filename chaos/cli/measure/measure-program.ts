@@ -68,6 +68,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--rate <n>", "requests or bytes: 50/s, 3000/min, 45MB/s")
     .option("--load <file>", "disk writes from iostat, sar, perfmon or a CSV")
     .option("--load-device <names>", "the disks of that file that count: sda,sdb")
+    .option("--load-unit <unit>", "of a CSV that names none: kB/s, B/5min")
     .option("--load-interval <time>", "between its reports, if they have no times")
     .option("--value-bytes <size>", "size of each write: 8KiB (default: 100)")
     .option(

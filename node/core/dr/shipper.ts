@@ -32,7 +32,7 @@ const CATCH_UP_BLOCKS = 256;
 /**
  * Batches in flight beyond those that fill the round trip. On a thin link, batches grow instead.
  */
-const SPARE_BATCHES = 4;
+export const SPARE_BATCHES = 4;
 /** Blocks per read from the volume. The guest pauses for each read. */
 const READ_BLOCKS = 256;
 /** Small frames keep arriving on a thin link, so it is not mistaken for a dead one. */

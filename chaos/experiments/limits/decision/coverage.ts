@@ -1,70 +1,142 @@
-/** Finds where a recording says too little for a yes: at its gaps, at its ends, or in long samples. */
+/**
+ * Judges what a recording leaves open: its unit, and for a mirror its gaps and long samples. A mirror
+ * makes writes wait, so its link must carry the busiest second.
+ */
 
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
-import type { Judgement } from "../../../../reports/limits/curves.ts";
-import { describeMoment, type Recording } from "../../../../reports/limits/load.ts";
+import {
+  type Answer,
+  type Curve,
+  DOUBTS,
+  type Judgement,
+} from "../../../../reports/limits/curves.ts";
+import { describeGaps, type Recording } from "../../../../reports/limits/load.ts";
+import type { Objective } from "../../../../reports/limits/objective.ts";
 import type { Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
-import { describeTime } from "../../../../reports/limits/units.ts";
+import { describeBytesAtMost, describeTime } from "../../../../reports/limits/units.ts";
+import { longestSampleMs, peakOf } from "../load/series.ts";
 import { linkUseOf } from "./capacity.ts";
-import { ofRequirement, REQUIREMENTS } from "./decision.ts";
+import { merge } from "./cases.ts";
+import { isMet, ofRequirement, REQUIREMENTS } from "./decision.ts";
+import { bestCaseOf } from "./estimate.ts";
 import { LOAD_REMEDIES } from "./remedies.ts";
 
-/** A checkpoint or a batch fills a link for seconds, which a mean over this long does not show. */
-const COARSE_MS = 60_000;
-const FIRST_REPORT = "the first report, which is left out";
+/** Release 0.9.0 took shorter samples as even, and its stored sweeps keep their answers. */
+const STORED_EVEN_MS = 60_000;
 
-/**
- * The first place at which a backlog meets time that was not recorded. The burst behind that
- * backlog may have been of any length.
- *
- * @param capacity payload bytes a second
- */
-export function openEndOf(recording: Recording | undefined, capacity: number): string | undefined {
-  if (recording?.gaps === undefined) return undefined;
-  const { bytesPerSecond, lengthsMs, gaps, leftOutPeak = 0 } = recording;
-  if (leftOutPeak > capacity) return FIRST_REPORT;
-  if ((bytesPerSecond[0] ?? 0) > capacity) return "the start of the recording";
-  let bytes = 0;
-  let atMs = 0;
-  let gap = 0;
-  for (let sample = 0; sample < lengthsMs.length; sample += 1) {
-    const lengthMs = lengthsMs[sample] ?? 0;
-    const growth = (bytesPerSecond[sample] ?? 0) - capacity;
-    if (gaps[gap]?.sample === sample) {
-      if (bytes > 0 || growth > 0) return `the gap after ${describeMoment(atMs, recording)}`;
-      gap += 1;
-    }
-    bytes = Math.max(0, bytes + (growth * lengthMs) / 1_000);
-    atMs += lengthMs;
-  }
-  return bytes > 0 ? "the end of the recording" : undefined;
+export function loadDoubt(
+  doubt: keyof typeof LOAD_REMEDIES,
+): Pick<Judgement, "doubt" | "why" | "remedy"> {
+  return { doubt, why: DOUBTS[doubt], remedy: LOAD_REMEDIES[doubt] };
 }
 
 /**
- * A mirror's writes wait during any burst above the link. Empty if the recording would show such a
- * burst, or if no link is given.
+ * The least share of its reading that a column without a unit may stand for. It may hold bits, the
+ * sum of each sample, or a counter if it only rises.
  */
+function smallestUnitOf(recording: Recording): number {
+  const rates = recording.bytesPerSecond;
+  const isRising =
+    rates[0] !== rates.at(-1) && rates.every((rate, at) => rate >= (rates[at - 1] ?? 0));
+  return isRising ? 0 : Math.min(1 / 8, 1_000 / longestSampleMs(recording));
+}
+
+/** A unit may be of any size, so only a no can hold without one. */
+export function acrossUnits(
+  asRead: Judgement,
+  recording: Recording | undefined,
+  isMissedAt: (unit: number) => boolean,
+): Judgement {
+  if (recording?.unitless === undefined) return asRead;
+  const { answer, condition } = asRead;
+  const column = JSON.stringify(recording.unitless);
+  const open = (): Partial<Judgement> => ({
+    ...loadDoubt("unit"),
+    condition:
+      answer === "undecided"
+        ? `${condition ?? answer}, with ${column} read as bytes a second`
+        : `${answer} if ${column} is in bytes a second`,
+  });
+  const isMissed = answer === "no" && isMissedAt(smallestUnitOf(recording));
+  const smallest: Judgement = { ...asRead, answer: isMissed ? "no" : "yes" };
+  return merge([{ ends: [smallest, { ...asRead, answer: "no" }], open }]);
+}
+
+/** The most that a gap can hide, in bytes a second. */
+export function gapRateOf(recording: Recording): number {
+  return Math.max(recording.ranges?.gapBytesPerSecond ?? Infinity, peakOf(recording));
+}
+
+/** One case for each way in which a second above the link could be hidden. */
 export function judgeSamples({ recording }: Sweep, point: Measurement): readonly Judgement[] {
   const link = linkUseOf(point)?.link ?? null;
   if (recording?.gaps === undefined || link === null) return [];
-  const { lengthsMs, gaps, leftOutPeak = 0 } = recording;
-  const open = (doubt: "burst" | "gap", why: string, remedy: string): readonly Judgement[] => [
-    { ...ofRequirement(REQUIREMENTS.bandwidth, "undecided", why), doubt, remedy },
+  const { bytesPerSecond, lengthsMs, gaps, ranges, overlapMs = 0, leftOutPeak = 0 } = recording;
+  const capacity = link * PAYLOAD_SHARE;
+  const open = (doubt: "burst" | "gap", where: string): Judgement => ({
+    ...ofRequirement(REQUIREMENTS.bandwidth, "undecided", null),
+    ...loadDoubt(doubt),
+    why: `${where} can hide a burst that fills the link`,
+    condition: `yes if ${where} hides no second with over ${describeBytesAtMost(capacity)}`,
+  });
+  const longestMs = longestSampleMs(recording);
+  // A timestamp's milliseconds do not make a sample longer than a second.
+  const secondsAt = (at: number): number => Math.round(((lengthsMs[at] ?? 0) + overlapMs) / 1_000);
+  const isCoarse =
+    ranges === undefined
+      ? longestMs >= STORED_EVEN_MS
+      : bytesPerSecond.some((rate, at) => rate * secondsAt(at) > capacity);
+  return [
+    ...(isCoarse ? [open("burst", `a mean over ${describeTime(longestMs)}`)] : []),
+    ...(gaps.length > 0 && gapRateOf(recording) > capacity
+      ? [open("gap", describeGaps(recording))]
+      : []),
+    ...(leftOutPeak >= capacity ? [open("gap", "the first report, which is left out,")] : []),
   ];
-  const longestMs = lengthsMs.reduce((most, ms) => Math.max(most, ms), 0);
-  if (longestMs >= COARSE_MS)
-    return open(
-      "burst",
-      `a mean over ${describeTime(longestMs)} can hide a burst that fills the link`,
-      "Record the load every second, as with iostat -dxt 1",
-    );
-  if (gaps.length > 0)
-    return open(
-      "gap",
-      "a gap in the recording can hide a burst that fills the link",
-      LOAD_REMEDIES.gap,
-    );
-  if (leftOutPeak / PAYLOAD_SHARE >= link)
-    return open("gap", `the link does not carry ${FIRST_REPORT}`, LOAD_REMEDIES.gap);
-  return [];
+}
+
+/** These cases are the same at every distance and on any disks, so they apply to the whole curve. */
+export function acrossRecording(
+  curve: Curve,
+  sweep: Sweep,
+  objectives: readonly Objective[],
+): Curve {
+  const { recording, basis } = sweep;
+  const point = sweep.measurements.find(({ level }) => level === curve.level);
+  if (recording === undefined || point === undefined) return curve;
+  const hidden = judgeSamples(sweep, point);
+  if (hidden.length === 0 && recording.unitless === undefined) return curve;
+  const isMissedAt = ({ objective: name }: Judgement, unit: number): boolean => {
+    if (name === REQUIREMENTS.safety || unit * (linkUseOf(point)?.share ?? 0) >= 1) return true;
+    return objectives.some((objective) => {
+      const best = basis === undefined ? null : bestCaseOf(objective.metric, point, basis);
+      return best !== null && !isMet(best, objective);
+    });
+  };
+  const judged = (own: Judgement): Judgement =>
+    acrossUnits(merge([own, ...hidden]), recording, (unit) => isMissedAt(own, unit));
+  const ofLink = (answer: Answer): Judgement =>
+    judged(ofRequirement(REQUIREMENTS.bandwidth, answer, null));
+  const { decision, obstacle, answers, outcome } = curve;
+  const points = curve.points.map((own) =>
+    own.answer === "yes" ? { ...own, answer: ofLink("yes").answer } : own,
+  );
+  if (decision === null) {
+    if (outcome === "unknown") return { ...curve, points };
+    const open = outcome === "below" && obstacle ? judged(obstacle) : ofLink("yes");
+    return {
+      ...curve,
+      points,
+      obstacle: open,
+      ...(open.condition && { condition: open.condition }),
+    };
+  }
+  return {
+    ...curve,
+    points,
+    decision: { ...judged(decision), holdsUpToRttMs: null },
+    ...(answers?.bandwidth && {
+      answers: { ...answers, bandwidth: ofLink(answers.bandwidth).answer },
+    }),
+  };
 }

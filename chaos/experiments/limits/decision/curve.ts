@@ -35,7 +35,6 @@ import { resyncTimesOf } from "./capacity.ts";
 import { merge } from "./cases.ts";
 import { explained } from "./causes.ts";
 import { costOf } from "./cost.ts";
-import { judgeSamples } from "./coverage.ts";
 import {
   decide,
   judge,
@@ -156,9 +155,7 @@ function obstacleOf(
       cost: mainCostOf(point, objectives, sweep),
     });
   return (
-    judgeCrossing(sweep, curve)[0] ??
-    (point && judgeSamples(sweep, point)[0]) ??
-    judgements.findLast(({ answer }) => answer === "undecided")
+    judgeCrossing(sweep, curve)[0] ?? judgements.findLast(({ answer }) => answer === "undecided")
   );
 }
 
@@ -196,7 +193,7 @@ function answersOf(
         .map((objective) => judge(point, objective, basis)),
     ),
   );
-  const bandwidth = merge([...judgeBandwidth(asked, basis), ...judgeSamples(sweep, asked)]);
+  const bandwidth = merge(judgeBandwidth(asked, basis));
   const resync = merge([
     ...judgeRoom(asked, basis).filter(({ answer }) => answer !== "yes"),
     ...resyncs.map((objective) => judge(asked, objective, basis)),
@@ -228,7 +225,6 @@ function decisionOf(
     own,
     ...(isResyncUntimed ? [undecided(REQUIREMENTS.room, "time", asked, basis)] : []),
     ...judgeCrossing(sweep, curve),
-    ...judgeSamples(sweep, asked),
     ...judgeStretch(sweep, asked, objectives),
     ...(link === undefined ? [] : judgeInterruptions(link, asked)),
     ...(link === undefined ? [] : judgeWaits(link, asked, objectives, basis)),
@@ -343,6 +339,6 @@ export function pointOf(point: Measurement, objectives: readonly Objective[], sw
       at32: observed({ kind: "throughput", inFlight: 32 }, point),
     },
     meets: results.includes(false) ? false : results.includes(null) ? null : true,
-    answer: merge([decide(point, objectives, basis), ...judgeSamples(sweep, point)]).answer,
+    answer: decide(point, objectives, basis).answer,
   };
 }

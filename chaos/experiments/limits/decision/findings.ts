@@ -4,6 +4,7 @@ import type { Curve, Findings } from "../../../../reports/limits/curves.ts";
 import { isOnlyRecovery, type Objective, ofMirror } from "../../../../reports/limits/objective.ts";
 import type { Sweep } from "../../../../reports/limits/sweep.ts";
 import { afterFailoverOf } from "./after-failover.ts";
+import { acrossRecording } from "./coverage.ts";
 import { pointOf } from "./curve.ts";
 import { curveAcrossFlushes } from "./flush-range.ts";
 import { curveAcrossPlacements } from "./placements.ts";
@@ -25,7 +26,7 @@ export function findingsOf(sweep: Sweep, asked: readonly Objective[]): Findings 
 
 function wholeCurveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
   if (sweep.application !== undefined) return curveAcrossPlacements(sweep, level, objectives);
-  const curve = curveAcrossFlushes(sweep, level, objectives);
+  const curve = acrossRecording(curveAcrossFlushes(sweep, level, objectives), sweep, objectives);
   const afterFailover = afterFailoverOf(curve, sweep, objectives);
   return { ...curve, ...(afterFailover && { afterFailover }) };
 }

@@ -2,14 +2,14 @@
  * Follows a recovery site's backlog through a series of writes.
  *
  * While the backlog fits the sender's buffer, batches arrive in order. Beyond that the copy stays at
- * its last consistent state until the whole backlog has arrived (rule DR1). A series does not show
- * which blocks are written twice and sent once, so every byte counts.
+ * its last consistent state until the whole backlog has arrived (rule DR1). Every byte counts.
  */
 
+import { sum } from "simple-statistics";
 import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import { type Recording, type Series, spanOf } from "../../../../reports/limits/load.ts";
-import { meanRateOf } from "../load/series.ts";
+import { type Recording, spanOf } from "../../../../reports/limits/load.ts";
+import { longestSampleMs, meanRateOf } from "../load/series.ts";
 
 const BUFFER_BYTES = BUFFER_BLOCKS * BLOCK_SIZE;
 
@@ -72,22 +72,29 @@ export function backlogOf(series: Recording, capacity: number, waitsMs?: Float32
  *
  * @param capacity payload bytes a second, above the series' mean
  * @param downMs an outage, which comes at the worst time
+ * @param hidden the bytes in the gap before a sample, which do not repeat with the series
  */
-export function longestBusyMs(series: Series, capacity: number, downMs: number): number {
-  const { bytesPerSecond, lengthsMs } = series;
+export function longestBusyMs(
+  series: Recording,
+  capacity: number,
+  downMs: number,
+  hidden: ReadonlyMap<number, number>,
+): number {
+  const { bytesPerSecond, lengthsMs, overlapMs = 0 } = series;
+  const extraMs = downMs + (1_000 * sum([...hidden.values()])) / capacity;
   const count = lengthsMs.length;
   const lengthAt = (at: number): number => lengthsMs[at % count] ?? 0;
   const sendingAt = (at: number): number =>
-    ((bytesPerSecond[at % count] ?? 0) * lengthAt(at)) / capacity;
+    ((bytesPerSecond[at % count] ?? 0) * lengthAt(at) + 1_000 * (hidden.get(at) ?? 0)) / capacity;
   let longestMs = 0;
   let sendingMs = downMs;
   // From the end of sample `first` to the start of sample `next`.
-  let elapsedMs = 0;
+  let elapsedMs = -overlapMs;
   let next = 0;
   for (let first = 0; first < count; first += 1) {
     elapsedMs -= lengthAt(first);
     for (; next <= first + 1 || sendingMs > elapsedMs; next += 1) {
-      if (next > first + 2 * count) return busyOverRoundsMs(series, capacity, downMs);
+      if (next > first + 2 * count) return busyOverRoundsMs(series, capacity, extraMs);
       sendingMs += sendingAt(next);
       elapsedMs += lengthAt(next);
     }
@@ -102,23 +109,49 @@ export function longestBusyMs(series: Series, capacity: number, downMs: number):
  *
  * @param capacity payload bytes a second, above the series' mean
  */
-export function largestBacklogOf({ bytesPerSecond, lengthsMs }: Series, capacity: number): number {
+export function largestBacklogOf(series: Recording, capacity: number): number {
+  const { bytesPerSecond, lengthsMs, overlapMs = 0 } = series;
   const count = lengthsMs.length;
+  const lengthAt = (at: number): number => lengthsMs[at % count] ?? 0;
+  const writtenAt = (at: number): number =>
+    ((bytesPerSecond[at % count] ?? 0) * lengthAt(at)) / 1_000;
   let most = 0;
   // What waits at the start of a sample. At worst the bytes of the one before have just arrived.
   let waiting = 0;
+  // The samples from this one on whose bytes may all arrive at its start.
+  const ahead = { next: 0, ms: 0, bytes: 0 };
   for (let step = 0; step < 2 * count; step += 1) {
-    const seconds = (lengthsMs[step % count] ?? 0) / 1_000;
-    const written = (bytesPerSecond[step % count] ?? 0) * seconds;
-    most = Math.max(most, waiting + written);
-    waiting = Math.max(written, waiting + written - capacity * seconds);
+    for (; ahead.ms <= overlapMs; ahead.next += 1) {
+      ahead.ms += lengthAt(ahead.next);
+      ahead.bytes += writtenAt(ahead.next);
+    }
+    most = Math.max(most, waiting + ahead.bytes);
+    waiting = writtenAt(step) + Math.max(0, waiting - (capacity * lengthAt(step)) / 1_000);
+    ahead.ms -= lengthAt(step);
+    ahead.bytes -= writtenAt(step);
   }
   return most;
 }
 
+/**
+ * The end of the recording that a backlog meets. The burst behind it may have been of any length.
+ *
+ * @param capacity payload bytes a second
+ */
+export function openEndOf(recording: Recording | undefined, capacity: number): string | undefined {
+  if (recording?.gaps === undefined) return undefined;
+  const { bytesPerSecond, lengthsMs, leftOutPeak = 0 } = recording;
+  if (leftOutPeak > capacity) return "the first report, which is left out";
+  if ((bytesPerSecond[0] ?? 0) > capacity) return "the start of the recording";
+  const left = bytesPerSecond.reduce(
+    (bytes, rate, at) => Math.max(0, bytes + ((rate - capacity) * (lengthsMs[at] ?? 0)) / 1_000),
+    0,
+  );
+  return left > 0 ? "the end of the recording" : undefined;
+}
+
 /** A nearly full link is idle within a round of making up for one sample and the outage. */
-function busyOverRoundsMs(series: Series, capacity: number, downMs: number): number {
+function busyOverRoundsMs(series: Recording, capacity: number, downMs: number): number {
   const use = meanRateOf(series) / capacity;
-  const sampleMs = series.lengthsMs.reduce((most, ms) => Math.max(most, ms), 0);
-  return (use * sampleMs + downMs) / (1 - use) + use * spanOf(series);
+  return (use * longestSampleMs(series) + downMs) / (1 - use) + use * spanOf(series);
 }

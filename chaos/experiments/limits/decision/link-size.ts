@@ -2,8 +2,7 @@
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { LinkAlone } from "../../../../reports/limits/curves.ts";
 import type { Recording } from "../../../../reports/limits/load.ts";
-import { openEndOf } from "./coverage.ts";
-import { backlogOf, largestBacklogOf } from "./lag.ts";
+import { backlogOf, largestBacklogOf, openEndOf } from "./lag.ts";
 
 /** A search ends when its ends are within this ratio. */
 const PRECISION = 1.001;

@@ -1,49 +1,46 @@
-/** Estimates a recovery site's lag under the load that was asked about, and judges `rpo` by it. */
-import { max, mean, sum } from "simple-statistics";
-import { steadyRate } from "../../../../harness/bed/tcp/steady-rate.ts";
+/** Judges `rpo` by a recovery site's lag under the load that was asked about. */
+import { max, sum } from "simple-statistics";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
-import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
-import { BATCH_EVERY_MS, WINDOW_BLOCKS } from "../../../../node/core/dr/shipper.ts";
+import { WINDOW_BLOCKS } from "../../../../node/core/dr/shipper.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
 import {
+  type Decision,
   DOUBTS,
-  type Estimate,
   type Judgement,
   type Lag,
   type LagSample,
   type Point,
   type Recovery,
 } from "../../../../reports/limits/curves.ts";
-import { describeMoment, type Recording, type Series } from "../../../../reports/limits/load.ts";
+import { describeGaps, describeMoment, type Series } from "../../../../reports/limits/load.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import { isProbeLoad, type Sweep } from "../../../../reports/limits/sweep.ts";
-import { floored } from "../../../../reports/limits/units.ts";
-import { meanRateOf, randomSeries, steadySeries, withIdleGaps } from "../load/series.ts";
-import { openEndOf } from "./coverage.ts";
+import { describeBytesAtMost, describeTime, floored } from "../../../../reports/limits/units.ts";
+import { longestSampleMs } from "../load/series.ts";
+import { merge } from "./cases.ts";
+import { acrossUnits, loadDoubt } from "./coverage.ts";
 import { isMet, ofRequirement } from "./decision.ts";
-import { requestBytesOf } from "./estimate.ts";
 import { round } from "./figure.ts";
-import { backlogOf, longestBusyMs } from "./lag.ts";
+import { backlogOf, openEndOf } from "./lag.ts";
+import {
+  bottleneckOf,
+  estimateOf,
+  evenLagOf,
+  floorOf,
+  longestWaitOf,
+  meanCapacityOf,
+  type Path,
+  pathOf,
+  requestRateOf,
+  upShareOf,
+  withoutHistory,
+  withoutRewrites,
+} from "./lag-estimate.ts";
 import { edgeOf, FINE, leastLinkOf, linkAloneOf } from "./link-size.ts";
-import { FLUSH_REMEDY, LOAD_REMEDIES } from "./remedies.ts";
-
-/** The load, and the link that it must cross. Rates are payload bytes a second. */
-interface Path {
-  readonly sweep: Sweep;
-  /** Nothing is written in a recording's gaps, so a no holds whatever they hide. */
-  readonly series: Recording;
-  /** Of the recorded time. */
-  readonly mean: number;
-  readonly flushMs: number;
-  /** The longest flush that a yes must allow for. */
-  readonly slowFlushMs: number;
-  readonly rttMs: number;
-  readonly link: number;
-  /** The objective for the lag. 0 without one. */
-  readonly boundMs: number;
-}
+import { FLUSH_REMEDY } from "./remedies.ts";
 
 const TIMELINE_POINTS = 360;
+const FLUSH_DOUBT = { doubt: "flush", why: DOUBTS.flush, remedy: FLUSH_REMEDY } as const;
 const CAUSES = {
   bandwidth: ["the link's bandwidth", "Get a faster link, or write less"],
   loss: ["packet loss, which slows TCP", "Get a link with less loss"],
@@ -57,125 +54,12 @@ const CAUSES = {
   ],
 } as const;
 
-/** Clients without a rate go as fast as they did beside the recovery site. */
-function requestRateOf({ basis, drMeasurements }: Sweep): number | null {
-  const [point] = drMeasurements ?? [];
-  if (basis?.load?.rate !== undefined) return basis.load.rate;
-  if (basis?.load === undefined || basis.load.isBytesOnly || basis.batch !== undefined) return null;
-  const ms = point?.requests?.ms ?? point?.writesMs ?? [];
-  return ms.length === 0 ? null : (1_000 * basis.load.clients) / mean(ms);
-}
-
-function seriesOf(sweep: Sweep): Series | null {
-  const { recording, basis, shipped, isDatabase, seed } = sweep;
-  if (recording !== undefined) return recording;
-  const rate = requestRateOf(sweep);
-  if (rate === null || (isDatabase !== true && shipped === undefined)) return null;
-  const bytes = shipped === undefined ? rate * requestBytesOf(basis) : shipped * PAYLOAD_SHARE;
-  return basis?.load?.rate === undefined ? steadySeries(bytes) : randomSeries(rate, bytes, seed);
-}
-
-function pathOf(sweep: Sweep, rttMs: number, boundMs = 0): Path | null {
-  const series = seriesOf(sweep);
-  if (series === null) return null;
-  const link = (sweep.wan?.bytesPerSecond ?? Infinity) * PAYLOAD_SHARE;
-  const flushMs = mean(sweep.basis?.flushMs ?? [0]);
-  const slowFlushMs = sweep.basis?.slowFlushMs ?? flushMs;
-  const load = { series: withIdleGaps(series), mean: meanRateOf(series) };
-  return { sweep, ...load, flushMs, slowFlushMs, rttMs, link, boundMs };
-}
-
-/** A batch is acknowledged after a round trip and the flushes of the journal and the volume. */
-function turnOf({ rttMs, flushMs }: Path): number {
-  return BATCH_EVERY_MS + rttMs + 2 * flushMs;
-}
-
-function bottleneckOf(path: Path): readonly [Lag["limitedBy"], number] {
-  const loss = steadyRate(path.rttMs, path.sweep.wan?.lossPercent ?? 0).usual;
-  const window = (1_000 * WINDOW_BLOCKS * BLOCK_SIZE) / turnOf(path);
-  if (path.link <= Math.min(loss, window)) return ["bandwidth", path.link];
-  return loss < window ? ["loss", loss] : ["window", window];
-}
-
-/** The share of the time in which the link is up, if the outages of a ping file recur. */
-function upShareOf({ link }: Sweep): number {
-  const { interruptions = [], spanMs = Infinity } = link ?? {};
-  const downMs = sum(interruptions.map(({ kind, forMs }) => (kind === "outage" ? forMs : 0)));
-  return 1 - downMs / spanMs;
-}
-
-function meanCapacityOf(path: Path): number {
-  const [, capacity] = bottleneckOf(path);
-  return capacity * upShareOf(path.sweep);
-}
-
-/** The lag without a backlog: one batch, which meets the link's longest delay and outage. */
-function floorOf(path: Path): number {
-  const { wan, link, basis } = path.sweep;
-  const [, capacity] = bottleneckOf(path);
-  const use = path.mean < capacity ? path.mean / capacity : 0;
-  const sendingMs =
-    use * BATCH_EVERY_MS +
-    (1_000 * (BLOCK_SIZE + (path.sweep.recording ? 0 : requestBytesOf(basis)))) / capacity;
-  const resendMs = (wan?.lossPercent ?? 0) > 0 ? RTO_MIN_MS + path.rttMs : 0;
-  const outageMs = (link?.interruptions[0]?.atMostMs ?? 0) / (1 - use);
-  return turnOf(path) + sendingMs + (wan?.lateMs ?? 0) + resendMs + outageMs;
-}
-
-/** The path without the interruptions and the slower round trip that a ping file shows. */
-function withoutHistory(path: Path): Path {
-  return { ...path, sweep: { ...path.sweep, link: undefined } };
-}
-
-/**
- * The upper bound of the lag. A ping file's outages and worst stretch may meet any part of the load.
- * The outages may come together, and recur as often as the file shows. A recording's gap may hide a
- * burst of any size.
- */
-function ceilingOf(path: Path): number {
-  const { link, recording } = path.sweep;
-  const { interruptions = [], spanMs = Infinity, stretch } = link ?? {};
-  const outages = interruptions.filter(({ kind }) => kind === "outage");
-  const outagesMs = sum(outages.map(({ atMostMs }) => atMostMs));
-  const downMs = Math.max(outagesMs, interruptions[0]?.atMostMs ?? 0);
-  const [, whileUp] = bottleneckOf({ ...path, rttMs: Math.max(path.rttMs, stretch?.rttMs ?? 0) });
-  const capacity = whileUp * (1 - outagesMs / spanMs);
-  if (path.mean >= capacity || openEndOf(recording, capacity) !== undefined) return Infinity;
-  const floorMs = floorOf(withoutHistory(path));
-  if (recording?.source === undefined) {
-    const recoveryMs = downMs / (1 - path.mean / capacity);
-    return round(floorMs + backlogOf(path.series, capacity).worstMs + recoveryMs);
-  }
-  if ((recording.gaps?.length ?? 0) > 0) return Infinity;
-  return round(floorMs + longestBusyMs(recording, capacity, downMs));
-}
-
-/**
- * The lag if each sample's bytes are spread evenly. Infinity if it keeps growing. A recording shows
- * that only if its own backlog misses the objective, because nothing may be written where it stops.
- */
-function evenLagOf(path: Path): number {
-  const [, capacity] = bottleneckOf(path);
-  const isOverloaded = path.mean >= meanCapacityOf(path);
-  if (isOverloaded && openEndOf(path.sweep.recording, capacity) === undefined) return Infinity;
-  const lagMs = round(floorOf(path) + backlogOf(path.series, capacity).worstMs);
-  return isOverloaded && lagMs >= path.boundMs ? Infinity : lagMs;
-}
-
-/** Null if the lag keeps growing. */
-function estimateOf(path: Path): Estimate | null {
-  const value = evenLagOf(path);
-  if (value === Infinity) return null;
-  const high = Math.max(value, ceilingOf({ ...path, flushMs: path.slowFlushMs }));
-  return { value, low: value, high, isBounded: high < Infinity };
-}
-
 function follow(path: Path): { readonly lag: Lag; readonly timeline: readonly LagSample[] } {
   const { series, rttMs, sweep } = path;
   const [limitedBy, capacity] = bottleneckOf(path);
   const waitsMs = new Float32Array(series.lengthsMs.length);
   const { worstMs, worstAtMs, mostBytes } = backlogOf(series, capacity, waitsMs);
-  const floorMs = floorOf(path);
+  const floorMs = floorOf(path) + longestWaitOf(path, capacity) - worstMs;
   const timeline = timelineOf(series, waitsMs, floorMs);
   const rates = {
     rttMs,
@@ -265,25 +149,61 @@ function causeOf(path: Path, objective: Objective): readonly [cause: string, rem
   return [`${CAUSES.bandwidth[0]}, and ${cause}`, `${both}, or write less`];
 }
 
+function withGapsOf(bytes: number, path: Path): Path {
+  return { ...path, hidden: new Map([...path.hidden.keys()].map((sample) => [sample, bytes])) };
+}
+
+/** The most that each gap may hide. Undefined without gaps, or if empty ones give no yes either. */
+function gapBytesOf(path: Path, objective: Objective): number | undefined {
+  const holds = (bytes: number): boolean => meets(withGapsOf(bytes, path), objective);
+  if (path.hidden.size === 0 || !holds(1)) return undefined;
+  const [, capacity] = bottleneckOf(path);
+  return Math.floor(edgeOf({ good: 1, bad: (capacity * objective.bound) / 1_000 }, holds));
+}
+
 /** Takes the unknowns away one by one, until the upper bound meets the objective. */
-function doubtOf(path: Path, objective: Objective): Pick<Judgement, "doubt" | "why" | "remedy"> {
-  const usual = (doubt: keyof typeof LOAD_REMEDIES) => ({
-    doubt,
-    why: DOUBTS[doubt],
-    remedy: LOAD_REMEDIES[doubt],
-  });
-  if (path.sweep.basis?.load?.isSizeAssumed === true) return usual("size");
-  const openEnd = openEndOf(path.sweep.recording, bottleneckOf(path)[1]);
-  if (openEnd !== undefined) return { ...usual("gap"), why: `a backlog meets ${openEnd}` };
-  const onFastDisks = { ...path, slowFlushMs: path.flushMs };
-  if (meets(onFastDisks, objective))
-    return { doubt: "flush", why: DOUBTS.flush, remedy: FLUSH_REMEDY };
-  const steady = withoutHistory(onFastDisks);
-  if (meets(steady, objective)) return usual("link");
-  const { recording } = path.sweep;
-  const joined = { ...steady.sweep, recording: recording && { ...recording, gaps: [] } };
-  const hasGaps = (recording?.gaps?.length ?? 0) > 0;
-  return usual(hasGaps && meets({ ...steady, sweep: joined }, objective) ? "gap" : "burst");
+function doubtOfYes(path: Path, objective: Objective): Partial<Decision> {
+  const { recording, link } = path.sweep;
+  const openEnd = openEndOf(recording, bottleneckOf(path)[1]);
+  if (openEnd !== undefined) return { ...loadDoubt("gap"), why: `a backlog meets ${openEnd}` };
+  const gaps = recording && path.hidden.size > 0 ? describeGaps(recording) : undefined;
+  const gapBytes = gapBytesOf(path, objective);
+  if (gapBytes !== undefined)
+    return {
+      ...loadDoubt("gap"),
+      condition: `yes if ${gaps} hides under ${describeBytesAtMost(gapBytes)}`,
+    };
+  const andGaps = gaps === undefined ? "" : `, and ${gaps} hides no writes`;
+  const covered = withGapsOf(0, path);
+  const onFastDisks = { ...covered, slowFlushMs: path.flushMs };
+  if (meets(onFastDisks, objective)) {
+    const yesWithinFlushMs = longestFlushOf(covered, objective);
+    const condition = `yes if your disks flush within ${describeTime(yesWithinFlushMs)}${andGaps}`;
+    return { ...FLUSH_DOUBT, yesWithinFlushMs, condition };
+  }
+  if (meets(withoutHistory(onFastDisks), objective)) return loadDoubt("link");
+  const isSteady = (link?.interruptions[0] ?? link?.stretch) === undefined;
+  if (
+    recording === undefined ||
+    !isSteady ||
+    misses({ ...path, flushMs: path.slowFlushMs }, objective)
+  )
+    return loadDoubt("burst");
+  const sample = describeTime(longestSampleMs(recording));
+  return {
+    ...loadDoubt("burst"),
+    condition: `yes if the load is even within each ${sample}${andGaps}`,
+  };
+}
+
+/** For a lag that misses the objective as it was estimated, but not at best. */
+function doubtOfNo(path: Path, objective: Objective): Partial<Judgement> {
+  if (!misses(withoutRewrites(path), objective))
+    return { ...loadDoubt("rewrites"), condition: "no, unless blocks are rewritten" };
+  return {
+    ...FLUSH_DOUBT,
+    condition: `no, unless your disks flush in under ${describeTime(path.flushMs)}`,
+  };
 }
 
 function judgeLag(path: Path, objective: Objective): Judgement {
@@ -295,13 +215,20 @@ function judgeLag(path: Path, objective: Objective): Judgement {
     margin: estimate && (bound - estimate.value) / bound,
     why: null,
   };
-  if (estimate === null || !isMet(estimate.value, objective)) {
-    const [cause, remedy] = causeOf(path, objective);
-    return { ...figures, answer: "no", cause, remedy };
-  }
-  const isSizeAssumed = path.sweep.basis?.load?.isSizeAssumed === true;
-  if (!isSizeAssumed && isMet(estimate.high, objective)) return { ...figures, answer: "yes" };
-  return { ...figures, answer: "undecided", ...doubtOf(path, objective) };
+  const at = (isMissed: boolean): Judgement => ({ ...figures, answer: isMissed ? "no" : "yes" });
+  const { basis, recording } = path.sweep;
+  const flushMs = basis?.slowFlushMs === undefined ? path.flushMs : 0;
+  const isMissed = estimate === null || !isMet(estimate.value, objective);
+  const isMissedAtBest = (unit: number): boolean =>
+    isMissed && misses({ ...withoutRewrites(path, unit), flushMs }, objective);
+  if (!isMissed && basis?.load?.isSizeAssumed === true)
+    return { ...figures, answer: "undecided", ...loadDoubt("size") };
+  const ends = [at(isMissedAtBest(1)), at(isMissed || !isMet(estimate.high, objective))] as const;
+  const open = () => (isMissed ? doubtOfNo : doubtOfYes)(path, objective);
+  const judgement = acrossUnits(merge([{ ends, open }]), recording, isMissedAtBest);
+  if (judgement.answer !== "no") return judgement;
+  const [cause, remedy] = causeOf(path, objective);
+  return { ...judgement, cause, remedy };
 }
 
 /** For a lag that only the flush time leaves undecided. */
@@ -340,17 +267,14 @@ export function recoveryOf(sweep: Sweep, objectives: readonly Objective[]): Reco
     };
   }
   const { lag, timeline } = follow(path);
-  const judgement = judgeLag(path, strictest);
-  const decision = {
-    ...judgement,
-    holdsUpToRttMs: reachOf(path, strictest),
-    ...(judgement.doubt === "flush" && { yesWithinFlushMs: longestFlushOf(path, strictest) }),
-  };
+  const decision = { ...judgeLag(path, strictest), holdsUpToRttMs: reachOf(path, strictest) };
+  const gapBytes = gapBytesOf(path, strictest);
   return {
     lag,
     timeline,
     decision,
     boundMs: strictest.bound,
+    ...(gapBytes !== undefined && { gapBytes }),
     ...bandwidthsOf(path, strictest),
   };
 }

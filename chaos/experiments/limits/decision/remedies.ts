@@ -15,6 +15,8 @@ export const FLUSH_REMEDY = "Run the fio command in a folder on them, and add --
 
 export const LOAD_REMEDIES = {
   size: "Give it with --value-bytes, or measure the load for --load",
+  unit: "State it with --load-unit, such as B/s, kB/s or B/5min",
+  rewrites: "Get the least bandwidth, or run your application with a recovery site on this link",
   burst: "Record the load at shorter intervals",
   gap: "Give a recording without a pause, from a quiet time to a quiet time",
   link: "Get a steadier link, or leave more of it spare",

@@ -9,6 +9,9 @@ const DRAWS = 2 ** 30;
 /** From this mean on, a Poisson count is drawn as a normal one. */
 const NORMAL_FROM = 30;
 
+/** How far a load may differ from its recording: a fast NVMe disk, and PostgreSQL's log page. */
+export const RANGES = { gapBytesPerSecond: 4e9, logPageBytes: 8_192 } as const;
+
 export function meanRateOf(series: Series): number {
   const { bytesPerSecond, lengthsMs } = series;
   return (
@@ -47,6 +50,15 @@ export function withIdleGaps(recording: Recording): Recording {
     if (anchor !== undefined) filled.anchors.push({ ...anchor, atMs: recordedMs + missingMs });
   }
   return filled;
+}
+
+export function withRates(series: Recording, change: (rate: number) => number): Recording {
+  return { ...series, bytesPerSecond: series.bytesPerSecond.map(change) };
+}
+
+/** The longest time that a sample is the mean of. */
+export function longestSampleMs({ lengthsMs, overlapMs = 0 }: Recording): number {
+  return lengthsMs.reduce((most, ms) => Math.max(most, ms), 0) + overlapMs;
 }
 
 /** The highest mean rate of a stretch of this length, and when that stretch ends. */

@@ -97,6 +97,7 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
   readonly ping?: string;
   readonly load?: string;
   readonly loadDevice?: string;
+  readonly loadUnit?: string;
   readonly ssh?: string | undefined;
   readonly flush?: readonly string[] | undefined;
   /** In milliseconds. */

@@ -10,6 +10,7 @@ import { describeMoment, type Recording } from "../../../../reports/limits/load.
 import { nameOf, type Objective } from "../../../../reports/limits/objective.ts";
 import { describeBytes } from "../../../../reports/limits/units.ts";
 import { type AskedLoad, RECORD_BYTES } from "../load/load.ts";
+import { readUnit } from "../load/recording/rate-unit.ts";
 import { type Reading, readRecording } from "../load/recording/recording.ts";
 import { OPERATIONS_MAX, parseRequest, REQUEST_EXAMPLE } from "../load/request-shape.ts";
 import { busiestOf, HOUR_MS, meanRateOf, rateBesideCopy, steadySeries } from "../load/series.ts";
@@ -38,11 +39,11 @@ export async function recordingOf(
   cwd: string,
   signal?: AbortSignal,
 ): Promise<Partial<Reading>> {
-  const { load: file, loadDevice: device, loadInterval, rate = "", valueBytes } = flags;
+  const { load: file, loadDevice: device, loadInterval, loadUnit, rate = "", valueBytes } = flags;
   const bytesPerSecond = readByteRate(rate);
   if (file === undefined) {
-    if ((device ?? loadInterval) !== undefined)
-      throw badFlag("--load-device and --load-interval need --load", LOAD_EXAMPLE);
+    if ((device ?? loadInterval ?? loadUnit) !== undefined)
+      throw badFlag("--load-device, --load-unit and --load-interval need --load", LOAD_EXAMPLE);
     return bytesPerSecond === null || valueBytes !== undefined
       ? {}
       : { recording: steadySeries(bytesPerSecond) };
@@ -55,7 +56,13 @@ export async function recordingOf(
       LOAD_EXAMPLE,
     );
   const intervalMs = loadInterval === undefined ? undefined : read("loadInterval", loadInterval);
-  return readRecording({ file, device, intervalMs }, cwd, signal);
+  const unitBytes = loadUnit === undefined ? undefined : readUnit(loadUnit);
+  if (unitBytes === null)
+    throw badFlag(
+      `--load-unit must be a size per time, such as kB/s, Mbit/s, B/5min or 8KiB/s, got ${JSON.stringify(loadUnit)}`,
+      "--rtt 30ms --load writes.csv --load-unit KiB/s",
+    );
+  return readRecording({ file, device, intervalMs, unitBytes }, cwd, signal);
 }
 
 /**

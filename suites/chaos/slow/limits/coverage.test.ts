@@ -14,9 +14,9 @@ import { IOSTAT_BANNER, iostatReport } from "../../../support/iostat.ts";
 import { sized } from "../../../support/size.ts";
 import { ask } from "./support.ts";
 
-/** The KiB of payload that 10 Mbit/s carry in a second. */
-const LINK_KIB = (1.25e6 * 1_448) / 1_514 / 1_024;
-const FLAGS = "--rtt 30ms --load load --bandwidth 10Mbit";
+/** The KiB of payload that 100 Mbit/s carry in a second. */
+const LINK_KIB = (12.5e6 * 1_448) / 1_514 / 1_024;
+const FLAGS = "--rtt 30ms --load load --bandwidth 100Mbit";
 
 /** Seconds at a multiple of the link. Null: iostat did not run. */
 type Sample = readonly [seconds: number, share: number | null];
@@ -56,21 +56,30 @@ await t.test(
     const quiet = minutes(30, 0.1);
     const burst = minutes(2, 2);
     const open = (why: RegExp) => ({ answer: "undecided", doubt: "gap", why });
+    const inGap = (condition: RegExp) => ({ answer: "undecided", doubt: "gap", condition });
+    const rewritten = { answer: "undecided", condition: "no, unless blocks are rewritten" };
     for (const [parts, decision] of [
       [[quiet, burst, quiet], { answer: "yes" }],
       [[quiet, minutes(1, null), quiet, burst, quiet], open(/does not cover/)],
       [[quiet, burst], open(/meets the end/)],
       [[burst, quiet], open(/meets the start/)],
-      [[quiet, burst, minutes(1, null), quiet], open(/gap after 03\/02\/2026 00:32:00/)],
-      [[quiet, minutes(1, null), burst, quiet], open(/gap after/)],
+      [
+        [quiet, burst, minutes(1, null), quiet],
+        inGap(/^yes if the gap of 60 s after 03\/02\/2026 00:32:00/),
+      ],
+      [[quiet, minutes(1, null), burst, quiet], inGap(/hides under/)],
       [[quiet, minutes(20, null), quiet], open(/does not cover/)],
-      [[quiet, minutes(8, 2)], { answer: "no" }],
+      [[quiet, minutes(8, 2)], rewritten],
+      [[quiet, minutes(8, 3)], { answer: "no" }],
       // The mean of what was recorded is above the link.
       [[burst], open(/meets the start/)],
       [[burst, minutes(58, null), burst], open(/meets the start/)],
-      [[minutes(8, 2)], { answer: "no" }],
+      [[minutes(8, 3)], { answer: "no" }],
       // Joined, the two bursts would miss the objective.
-      [[quiet, minutes(5, 2), minutes(9, null), minutes(5, 2), quiet], open(/gap after/)],
+      [
+        [quiet, minutes(5, 2), minutes(9, null), minutes(5, 2), quiet],
+        { answer: "undecided", condition: /^yes if .*gap of 9 min/ },
+      ],
     ] as const) {
       t.match((await recoveryFor(parts.flat(), 15))?.decision, decision);
     }
@@ -84,27 +93,31 @@ await t.test("a burst in one late report has the lag of that burst", async (t) =
   t.equal(Math.round((recovery?.lag?.worstMs ?? 0) / 1_000), 240);
 });
 
-await t.test(
-  "a mirror's bandwidth gets a yes only from short samples without a pause",
-  async (t) => {
-    const fine = Array.from({ length: 6 }, (): Sample => [10, 0.5]);
-    const onLink = point(30, { bandwidth: { needed: 1, link: 1.25e6 } });
-    for (const [load, doubt] of [
-      [iostatOf(fine), undefined],
-      [iostatOf([...fine, [10, null], ...fine]), "gap"],
-      [iostatOf([...fine, [300, null], ...fine]), "gap"],
-      [iostatOf(fine, 2), "gap"],
-    ] as const)
-      t.equal(judgeSamples(await sweepOf(load), onLink)[0]?.doubt, doubt);
-    const { curve } = await ask(t.testdir({ load: iostatOf(minutes(3, 0.5)) }), FLAGS);
-    t.has(curve, {
-      decision: { answer: "undecided", doubt: "burst" },
-      answers: { bandwidth: "undecided" },
-    });
-  },
-);
+await t.test("a mirror's bandwidth gets a yes only if no second can fill the link", async (t) => {
+  const fine = Array.from({ length: 6 }, (): Sample => [1, 0.5]);
+  const onLink = point(30, { bandwidth: { needed: 1, link: 12.5e6 } });
+  for (const [load, doubt] of [
+    [iostatOf(fine), undefined],
+    [iostatOf(minutes(3, 1 / 61)), undefined],
+    [iostatOf(minutes(3, 1 / 59)), "burst"],
+    [iostatOf([...fine, [10, 0.5]]), "burst"],
+    [iostatOf([...fine, [10, null], ...fine]), "gap"],
+    [iostatOf([...fine, [300, null], ...fine]), "gap"],
+    [iostatOf(fine, 2), "gap"],
+  ] as const)
+    t.equal(judgeSamples(await sweepOf(load), onLink)[0]?.doubt, doubt);
+  const { curve } = await ask(t.testdir({ load: iostatOf(minutes(3, 0.5)) }), FLAGS);
+  t.has(curve, {
+    decision: {
+      answer: "undecided",
+      doubt: "burst",
+      condition: "yes if a mean over 60 s hides no second with over 11.9 MB",
+    },
+    answers: { bandwidth: "undecided" },
+  });
+});
 
-await t.test("removing or merging samples never turns a no into a yes", async (t) => {
+await t.test("removing or merging samples never gains a yes", async (t) => {
   const random = forkRandom(111, "coverage");
   const seen = { no: 0, yes: 0, undecided: 0 };
   const turned: string[] = [];
@@ -120,7 +133,7 @@ await t.test("removing or merging samples never turns a no into a yes", async (t
       (await recoveryFor(samples, bound))?.decision?.answer ?? "undecided";
     const answer = await answerOf(whole);
     seen[answer] += 1;
-    if (answer !== "no") continue;
+    if (answer === "yes") continue;
     const from = 1 + random.below(whole.length - 2);
     const count = Math.min(whole.length - 1 - from, 1 + random.below(25));
     const size = 2 + random.below(15);
@@ -141,6 +154,61 @@ await t.test("removing or merging samples never turns a no into a yes", async (t
   }
   t.same(turned, []);
   t.ok(seen.no > 10 && seen.yes > 10, `whole recordings: ${JSON.stringify(seen)}`);
+});
+
+const csvOf = (head: string, seconds: number, rates: readonly (number | null)[]): string =>
+  [
+    `time,${head}`,
+    ...rates.map((rate, row) => `${1_772_445_600 + seconds * row},${rate ?? ""}`),
+  ].join("\n");
+const times = <Rate>(count: number, rate: Rate): Rate[] =>
+  Array.from({ length: count }, () => rate);
+const ofFile = async (load: string, bound = "15m") =>
+  recoveryOf(await sweepOf(load), objectivesOf([`rpo < ${bound}`]));
+
+await t.test("a gap withholds a yes only if a disk could write enough in it", async (t) => {
+  const withGap = (gap: readonly (number | null)[]) =>
+    ofFile(csvOf("B/s", 1, [...times(100, 1e5), ...gap, ...times(1_000, 1e5)]));
+  const { decision, gapBytes = 0 } = (await withGap([null])) ?? {};
+  t.equal(decision?.answer, "yes");
+  t.equal((await withGap([gapBytes]))?.decision?.answer, "yes", "with those bytes in it");
+  t.equal((await withGap([1.02 * gapBytes]))?.decision?.answer, "no");
+  t.equal(
+    (await withGap(times(10, null)))?.decision?.condition,
+    "yes if the gap of 10 s after 2026-03-02 UTC 10:01:39 hides under 10.6 GB",
+  );
+});
+
+await t.test("means that overlap hide no burst", async (t) => {
+  // 1.5 GB in an instant take the link 125 s.
+  const rates = [...times(20, 0), ...times(10, 5e6), ...times(20, 0)];
+  const smoothed = await ofFile(csvOf("rate(disk_bytes_total[5m])", 30, rates), "2m");
+  t.equal(smoothed?.decision?.condition, "yes if the load is even within each 5 min");
+  t.equal(smoothed?.linkAlone?.withBursts, 105e6 / 8);
+  t.equal((await ofFile(csvOf("B/s", 30, rates), "2m"))?.decision?.answer, "yes");
+});
+
+await t.test("a missing unit is the condition, unless every unit gives a no", async (t) => {
+  for (const [rate, headline] of [
+    [39_062, 'yes if "Value" is in bytes a second'],
+    [3e8, 'no if "Value" is in bytes a second'],
+    [3e10, "no"],
+  ] as const) {
+    const load = csvOf("Value", 300, times(48, rate));
+    const decision = (await ofFile(load))?.decision;
+    t.equal(decision?.condition ?? decision?.answer, headline);
+  }
+  const dir = t.testdir({ load: csvOf("Value", 300, times(48, 3e8)) });
+  t.match(await ask(dir, FLAGS), { status: 2, answer: /: no if "Value" is in bytes/ }, "a mirror");
+  t.match(
+    await ask(dir, `${FLAGS} --rtt 5,30ms`),
+    { status: 2, answer: /no if "Value"/ },
+    "a range",
+  );
+  t.match(await ask(dir, `${FLAGS} --objective rpo<15m --load-unit B/5min`), {
+    status: 0,
+    answer: /: yes$/,
+  });
 });
 
 function merged(samples: readonly Sample[]): Sample {

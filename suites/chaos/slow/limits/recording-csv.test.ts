@@ -1,10 +1,12 @@
 /** Reads the plain layout of `limits --load`. Each file has two minutes, at 1.5 and 3 MB a second. */
 
 import t, { type Test } from "tap";
+import type { Stated } from "../../../../chaos/experiments/limits/load/recording/plain.ts";
+import { readUnit } from "../../../../chaos/experiments/limits/load/recording/rate-unit.ts";
 import { readRecording } from "../../../../chaos/experiments/limits/load/recording/recording.ts";
 
-const read = (t: Test, load: string, device?: string) =>
-  readRecording({ file: "load", device }, t.testdir({ load }));
+const read = (t: Test, load: string, stated: Stated = {}) =>
+  readRecording({ file: "load", ...stated }, t.testdir({ load }));
 const rows = (head: string, first: string, second: string): string =>
   `${head}\n2026-03-02 10:00:00,${first}\n2026-03-02 10:01:00,${second}\n`;
 const PLAIN = rows("time,bytes/s", "1500000", "3000000");
@@ -44,15 +46,57 @@ await t.test("missing rows and blank cells are gaps", async (t) => {
   t.match((await read(t, PLAIN.replace("1500000", "NaN"))).cautions, [/rows that have no value/]);
 });
 
-await t.test("a unit that is only assumed gets a warning", async (t) => {
-  t.same((await read(t, PLAIN)).cautions, []);
-  t.match((await read(t, PLAIN.replace("bytes/s", "sda"))).cautions, [/read as bytes a second/]);
+await t.test("a stated unit is honoured, and a missing one is noted", async (t) => {
+  for (const [content, unitless] of [
+    [rows("time,sda wkB/s", "1464.84375", "2929.6875")],
+    [rows("time,sum(rate(node_disk_written_bytes_total[1m])) / 1000 / 1000", "1.5", "3")],
+    [rows("time,rate(node_disk_written_bytes_total{device=sd-a}[1m]) * 8", "12e6", "24e6")],
+    [rows("time,value,unit", "1500,kB/s", "3,MB/s")],
+    [rows("time,metric,value", "write kB/s,1500", "write MB/s,3")],
+    [rows("time,sda", "1500000", "3000000"), "sda"],
+    [rows("time,8 * rate(x_bytes[1m])", "1500000", "3000000"), "8 * rate(x_bytes[1m])"],
+  ] as const) {
+    const { recording } = await read(t, content);
+    t.same([...recording.bytesPerSecond, recording.unitless], [1.5e6, 3e6, unitless], content);
+  }
+});
+
+await t.test("--load-unit states a unit, but cannot contradict the file", async (t) => {
+  const readIn = (unit: string, load: string) => read(t, load, { unitBytes: readUnit(unit) ?? 0 });
+  for (const [unit, content] of [
+    ["MB/s", rows("time,Value", "1.5", "3")],
+    ["B/5min", rows("time,Disk Write Bytes (Sum)", "45e7", "9e8")],
+    ["10kB/s", rows("time,w/s", "150", "300")],
+    ["B/s", PLAIN],
+  ] as const) {
+    const { bytesPerSecond, unitless } = (await readIn(unit, content)).recording;
+    t.same([...bytesPerSecond, unitless], [1.5e6, 3e6, undefined], unit);
+  }
+  await t.rejects(readIn("kB/s", PLAIN), /another unit for line 2 than --load-unit/);
+  await t.rejects(readIn("kB/min", rows("time,sda", "9 kB", "9 MB")), /all in one unit/);
+  t.same(["", "kB", "mbps", "0B/s", "B/0s", "B/5ms"].map(readUnit), Array(6).fill(null));
+});
+
+await t.test("an offered name is accepted, whatever the other columns hold", async (t) => {
+  const head = 'time,"{device=sda, job=node}",/dev/sdb,Memory [KB],rate(other[10s])';
+  const file = rows(head, "2 MB/s,1 MB/s,5,-1", "3 MB/s,1 MB/s,5,?");
+  await t.rejects(read(t, file), /--load-device: {device=sda, job=node} \(.*\/dev\/sdb \(/);
+  const { recording } = await read(t, file, { device: "{device=sda, job=node},/dev/sdb" });
+  t.same([...recording.bytesPerSecond, recording.gaps], [3e6, 4e6, []]);
+  await t.rejects(read(t, file, { device: "Memory [KB]" }), /amount and not a rate/);
+});
+
+await t.test("--load-interval hides no gap, and drops no row", async (t) => {
+  const file = ["time,B/s", ...[0, 1, 1, 3, 3].map((minute) => `10:0${minute},5000`)].join("\n");
+  const { lengthsMs, gaps } = (await read(t, file, { intervalMs: 30_000 })).recording;
+  t.same([lengthsMs.length, gaps], [5, [{ sample: 3, forMs: 60_000 }]]);
+  await t.rejects(read(t, PLAIN, { intervalMs: 300_000 }), /a report every 60 s/);
 });
 
 await t.test("several columns are chosen or added like disks", async (t) => {
   const two = rows("time,sda,log-disk", "2 MB/s,1 MB/s", "3 MB/s,1 MB/s");
   await t.rejects(read(t, two), /--load-device: sda .*log-disk/);
-  t.same((await read(t, two, "sda,log-disk")).recording.bytesPerSecond, [3e6, 4e6]);
+  t.same((await read(t, two, { device: "sda,log-disk" })).recording.bytesPerSecond, [3e6, 4e6]);
 });
 
 await t.test("no column of rates is dropped in silence", async (t) => {
@@ -66,14 +110,20 @@ await t.test("no column of rates is dropped in silence", async (t) => {
   await t.resolves(read(t, `${PLAIN}time,bytes/s\n2026-03-02 10:02:00,30\n`), "the same unit");
 });
 
-await t.test("a row of rate() covers its window, whatever the step", async (t) => {
-  const exported = async (window: string, steps: readonly number[]) => {
+await t.test("every row of a query counts, and covers at most its window", async (t) => {
+  const exported = async (window: string, steps: readonly number[], query = "rate") => {
     const lines = steps.map((seconds, row) => `${1_772_445_600 + seconds},${5e6 + row}`);
-    return (await read(t, [`Time,rate(bytes_total[${window}])`, ...lines].join("\n"))).recording;
+    return (await read(t, [`Time,${query}(bytes_total[${window}])`, ...lines].join("\n")))
+      .recording;
   };
   t.has(await exported("1m", [0, 600]), { gaps: [{ sample: 1, forMs: 540_000 }] });
-  const { lengthsMs, gaps } = await exported("1m", [0, 15, 30, 45, 60, 75, 90, 105, 120]);
-  t.same([...lengthsMs, gaps], [60_000, 60_000, 60_000, []]);
+  for (const [query, overlap] of [
+    ["rate", 45_000],
+    ["irate", undefined],
+  ] as const) {
+    const { lengthsMs, gaps, overlapMs } = await exported("1m", [0, 15, 30], query);
+    t.same([...lengthsMs, gaps, overlapMs], [15_000, 15_000, 15_000, [], overlap], query);
+  }
   await t.rejects(exported("1m", [0, 15, 15, 30, 60]), /two rows/);
 });
 
@@ -85,7 +135,11 @@ await t.test("what may not be bytes a second is refused", async (t) => {
     [rows("time,MB", "9000", "18000"), /amount and not a rate/],
     [rows("time,write_mbps", "12", "24"), /bits or bytes/],
     [rows("time,WriteIOPS", "9000", "9000"), /only WriteIOPS/],
-    [rows("time,B/s", "5000", "-5000"), /"-5000" in line 3/],
+    [rows("time,B/s", "5000", "-5000"), /"-5000" in line 3: a rate cannot be negative/],
+    [rows("time,Disk Write Bytes (Sum)", "9000", "9000"), /amount and not a rate/],
+    [rows("time,Disk write rate (w/s)", "9000", "9000"), /not a rate of bytes/],
+    [rows("time,value,unit", "9000,Count", "9000,Count"), /not a rate of bytes/],
+    [rows("time,B/s (thousands)", "9000", "9000"), /no single unit/],
     [rows("time,B/s", "5000", "1,500,000"), /unreadable row in line 3/],
     [rows("time,note,B/s", "a,5000", '"b\nc",5000'), /unreadable row in line 3/],
     [rows("time,kB/s", "1.500", "3.000").replaceAll(",", ";"), /separators of thousands/],

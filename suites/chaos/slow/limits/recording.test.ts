@@ -111,7 +111,7 @@ await t.test("a late report keeps its length, and a restart leaves a gap", async
   t.equal(spanOf(recording), 30_000);
   t.same(recording.gaps, [{ sample: 2, forMs: 3_580_000 }]);
   t.equal(describeMoment(30_000, recording), "03/02/2026 01:00:10");
-  t.match(cautions, [/has a gap of 60 min/]);
+  t.match(cautions, [/the gap of 60 min after 03.02.2026 00:00:20/]);
   const untimed = await read(t, IOSTAT + IOSTAT, { intervalMs: 10_000 });
   t.same(untimed.recording.gaps, [{ sample: 2, forMs: null }]);
 });
@@ -136,23 +136,22 @@ await t.test("a change of the clock is neither a late report nor a gap", async (
   }
 });
 
-await t.test("a format that is not read is named, with the way in", async (t) => {
-  for (const [content, cause] of [
-    [
-      "# hostname;interval;timestamp;DEV;tps;wkB/s\ndb;60;2026-03-02 10:01:00 UTC;sdb;1.00;2.00",
-      /sadf.*sar -d -p -f/,
-    ],
-    [
-      "10:00:00 tps rtps wtps bread/s bwrtn/s\n10:01:00 1.00 1.00 1.00 2.00 2.00",
-      /sar -b.*sar -d -p -f/,
-    ],
-    ["AAA,progname,nmon\nZZZZ,T0001,10:00:00,02-MAR-2026\nDISKWRITE,T0001,5.0", /nmon.*CSV/],
-    ["Disks: % tm_act Kbps tps Kb_read Kb_wrtn\nhdisk0 1.0 2.0 3.0 4 5", /AIX.*CSV/],
-    ["device r/s w/s kr/s kw/s wait\nsd0 1.0 2.0 3.0 4.0 0.0", /Solaris or FreeBSD.*CSV/],
-    ["now | wal_records | wal_bytes\n2026-03-02 10:00:00 | 5 | 9000", /pg_stat_wal.*CSV/],
-    ["some notes", /format that is not read.*a time and bytes a second/],
-  ] as const)
-    await t.rejects(read(t, content), cause);
+await t.test("a format that is not read is refused with the plain layout", async (t) => {
+  for (const content of [
+    "10:00:00 tps rtps wtps bread/s bwrtn/s\n10:01:00 1.00 1.00 1.00 2.00 2.00",
+    "AAA,progname,nmon\nZZZZ,T0001,10:00:00,02-MAR-2026\nDISKWRITE,T0001,5.0",
+    "Disks: % tm_act Kbps tps Kb_read Kb_wrtn\nhdisk0 1.0 2.0 3.0 4 5",
+    "device r/s w/s kr/s kw/s wait\nsd0 1.0 2.0 3.0 4.0 0.0",
+    '{\n"Datapoints": [\n{\n"Timestamp": "2026-03-02T10:00:00Z",\n"Sum": 5000\n}]}',
+    "some notes",
+  ])
+    await t.rejects(read(t, content), /format that is not read.*time,writes B\/s/);
+  for (const content of [
+    "# hostname;interval;timestamp;DEV;tps;wkB/s\ndb;60;2026-03-02 10:01:00 UTC;sdb;1.00;2.00",
+    "now | wal_records | wal_bytes\n2026-03-02 10:00:00 | 5 | 9000",
+  ])
+    await t.rejects(read(t, content), /Choose with --load-device/, "no column is guessed");
+  await t.rejects(read(t, IOSTAT, { unitBytes: 1 }), /leave out --load-unit/);
 });
 
 await t.test("a file that cannot be trusted is refused with the cause", async (t) => {

@@ -26,7 +26,7 @@ const BURST = hourOf((minute) => (minute > 10 && minute <= 15 ? 3 : 0.5));
 await t.test("the copy is behind until a burst has drained, so order counts", async (t) => {
   const dir = t.testdir(BURST);
   const { answer, recovery } = await ask(dir, `${FLAGS} 10Mbit --objective rpo<15m`);
-  t.equal(answer, "30 ms round trip: no");
+  t.equal(answer, "30 ms round trip: no, unless blocks are rewritten");
   // Five minutes leave ten minutes of the link, which drain at half of it.
   t.equal(Math.round((recovery?.lag?.worstMs ?? 0) / 1_000), 25 * 60);
   t.match(recovery?.lag, { behindSince: "03/02/2026 00:10:00", worstAt: /00:3(4:59|5:00)/ });
@@ -64,7 +64,9 @@ await t.test(
       const isMissed = (below?.lag?.worstMs ?? Infinity) >= (below?.boundMs ?? 0);
       t.match(
         below?.decision,
-        isMissed ? { answer: "no" } : { answer: "undecided", doubt: /burst|gap/ },
+        isMissed
+          ? { condition: /^no, unless blocks/ }
+          : { answer: "undecided", doubt: /burst|gap/ },
       );
     }
     t.equal(seen.size, 2);
@@ -83,6 +85,16 @@ await t.test("coarse samples and an assumed size give no yes", async (t) => {
     status: 0,
     answer: "30 ms round trip: yes",
   });
+});
+
+await t.test("small commits cross the link as whole blocks", async (t) => {
+  const flags = "--rtt 30ms --bandwidth 30kB/s --rate 100 --value-bytes 100 --objective rpo<1s";
+  const { recovery } = await ask(t.testdir({}), flags);
+  t.equal(recovery?.decision?.answer, "no");
+  // Seven batches each send a block again, in what the log leaves of the link.
+  const queueMs = (7 * 4_096) / (28.7 - 10);
+  const lagMs = recovery?.lag?.worstMs ?? 0;
+  t.ok(lagMs > queueMs && lagMs < 1.2 * queueMs, `${lagMs} ms`);
 });
 
 await t.test("a burst that is spread over several samples counts whole", async (t) => {
@@ -122,8 +134,8 @@ await t.test("a yes holds whenever the link's outages and worst stretch come", a
 });
 
 await t.test("a mirror must carry the busiest sample, and a resync gets the rest", async (t) => {
-  const reports = Array.from({ length: 360 }, (_, at) =>
-    iostatReport(10 * at, LINK_KIB * (at >= 60 && at < 90 ? 3 : 0.5)),
+  const reports = Array.from({ length: 3_600 }, (_, at) =>
+    iostatReport(at, LINK_KIB * (at >= 600 && at < 900 ? 3 : 0.5)),
   );
   const dir = t.testdir({ load: reports.join("") });
   t.equal((await ask(dir, `${FLAGS} 29Mbit`)).answer, "30 ms round trip: no");
@@ -157,6 +169,9 @@ await t.test("a yes holds on slow disks, unless their flush time is given", asyn
   const withinMs = open?.yesWithinFlushMs ?? 0;
   t.has(await decisionWith(`--flush=${withinMs}ms`), { answer: "yes" }, "the condition holds");
   t.notMatch(await decisionWith(`--flush=${withinMs + 1}ms`), { answer: "yes" });
+  t.has(await decisionWith("--rate=102MB/s"), {
+    condition: "no, unless your disks flush in under 1 ms",
+  });
   t.has(await decisionWith("--flush=1ms"), { answer: "yes" });
 });
 

@@ -59,7 +59,9 @@ export function chooseDevices(
   hasLayers: boolean,
 ): readonly string[] {
   if (wanted !== undefined) return namedDevices(table, wanted, hasLayers);
-  const written = table.devices.filter((device) => table.totalOf(device) > 0);
+  const written = table.devices.filter(
+    (device) => table.totalOf(device) > 0 || table.flaws.has(device),
+  );
   if (written.length === 0) table.refuse("shows no writes");
   if (written.length === 1) return written;
   const [disk, second] = written.filter(
@@ -75,18 +77,29 @@ export function chooseDevices(
   return table.refuse(`has writes on several devices. ${choicesOf(table)}`);
 }
 
+function comparable(name: string): string {
+  return name
+    .trim()
+    .replace(/^\/dev\/(?:mapper\/)?/, "")
+    .replace(/\s+/g, " ")
+    .toLowerCase();
+}
+
+/** Commas separate the names, but a name may hold commas too, so the longest one is taken. */
+function devicesIn(parts: readonly string[], table: Table): readonly string[] {
+  if (parts.length === 0) return [];
+  for (let count = parts.length; count > 0; count -= 1) {
+    const typed = parts.slice(0, count).join(",").trim();
+    const device = table.devices.includes(typed)
+      ? typed
+      : table.devices.find((name) => comparable(name) === comparable(typed));
+    if (device !== undefined) return [device, ...devicesIn(parts.slice(count), table)];
+  }
+  return table.refuse(`has no device ${JSON.stringify(parts.join(","))}. ${choicesOf(table)}`);
+}
+
 function namedDevices(table: Table, wanted: string, hasLayers: boolean): readonly string[] {
-  const found = wanted.split(",").map((typed) => {
-    const name = typed
-      .trim()
-      .replace(/^\/dev\/(?:mapper\/)?/, "")
-      .toLowerCase();
-    return (
-      table.devices.find((device) => device.toLowerCase() === name) ??
-      table.refuse(`has no device ${JSON.stringify(typed)}. ${choicesOf(table)}`)
-    );
-  });
-  const devices = [...new Set(found)];
+  const devices = [...new Set(devicesIn(wanted.split(","), table))];
   if (devices.length === 1) return devices;
   const disks = devices.filter((device) => layerOf(device) === "disk");
   const isApart = (device: string): boolean =>
@@ -109,9 +122,13 @@ function choicesOf(table: Table): string {
   const reports = table.count - table.unmeasured.size;
   const choices = table.devices
     .map((device) => ({ device, bytes: table.totalOf(device) / reports }))
-    .filter(({ bytes }) => bytes > 0)
+    .filter(({ device, bytes }) => bytes > 0 || table.flaws.has(device))
     .sort((left, right) => right.bytes - left.bytes)
-    .map(({ device, bytes }) => `${device} (${describeBytes(bytes)}/s)`);
+    .map(({ device, bytes }) =>
+      table.flaws.has(device) || table.unitless.has(device)
+        ? device
+        : `${device} (${describeBytes(bytes)}/s)`,
+    );
   const more =
     choices.length > LISTED_MAX ? `, or one of ${choices.length - LISTED_MAX} quieter ones` : "";
   return `Choose with --load-device: ${choices.slice(0, LISTED_MAX).join(", ")}${more}`;

@@ -3,8 +3,7 @@
  * column of rates counts as a device.
  */
 import { cellsOf } from "../../../../../harness/support/input/csv.ts";
-import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
-import { unitIn } from "./rate-unit.ts";
+import { isUnit, statedUnit, type Unit, unitIn } from "./rate-unit.ts";
 import { decimalOf, type Reader, type Table } from "./table.ts";
 
 const DATE = String.raw`(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|(?:\d\d?[ -][a-z]{3,9}[ -]|[a-z]{3,9} \d\d?,? )\d{2,4})`;
@@ -19,17 +18,30 @@ const READS = /^(?!.*writ).*(?:(?<![a-z])read|readbytes)/i;
 /** A volume may have such a name too, so these count only without a unit of bytes a second. */
 const OTHER_FIGURES = /^(?:#|id|index|row)$|iops|write.?ops|latency|%/i;
 const BYTE_RATE = /(?:b|bytes?|bits?) ?(?:\/|p) ?s/i;
-/** The period over which Prometheus's `rate()` averages. */
-const WINDOW = /rate\(.*\[(\d+)([smh])\]/;
+/** The period that a query of Prometheus looks back on. */
+const WINDOW = /\(.*\[(\d+)([smh])[\]:]/;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
 /** A space stands for a gap between two columns. */
 const SEPARATORS = ["\t", ";", "|", ",", " "];
 
+export const ASK_UNIT =
+  "Export bytes a second, or state the unit with --load-unit: kB/s, B/5min for sums of 5 minutes, or 8KiB/s for operations of that size";
+
+/** What the flags say about the file. */
+export interface Stated {
+  readonly device?: string | undefined;
+  readonly intervalMs?: number | undefined;
+  readonly unitBytes?: number | undefined;
+}
+
 interface Column {
   readonly position: number;
   readonly name: string;
-  /** Undefined if its head names no unit. */
-  readonly unitBytes: number | undefined;
+  readonly head: string;
+  /** Undefined if neither its head nor a title names one. */
+  readonly unit: Unit | undefined;
+  /** The column that gives each row its unit. */
+  readonly unitPosition: number | undefined;
 }
 
 interface Layout {
@@ -41,19 +53,21 @@ interface Layout {
   readonly columns: readonly Column[];
   /** The heads of the columns of numbers that are not writes. */
   readonly ignored: readonly string[];
-  /** The time that each row is the mean of, if a head names it. */
-  readonly windowMs: number | undefined;
   /** Undefined if the numbers do not show it. */
   readonly decimalMark: string | undefined;
 }
 
 /** @param lines the first lines of the file. Null unless one of them has a time and a rate. */
-export function plainReaderOf(lines: readonly string[], table: Table): Reader | null {
+export function plainReaderOf(
+  lines: readonly string[],
+  table: Table,
+  stated: Stated,
+): Reader | null {
   for (const separator of SEPARATORS) {
     const rows = lines.map((line) => split(line, separator));
     const first = rows.findIndex((cells) => cells.length > 1 && stampOf(cells).length > 0);
-    const layout = first < 0 ? null : layoutOf(rows, first, separator, table);
-    if (layout !== null) return new PlainReader(table, layout);
+    const layout = first < 0 ? null : layoutOf(rows, first, separator, stated);
+    if (layout !== null) return new PlainReader(table, layout, stated);
   }
   return null;
 }
@@ -79,7 +93,7 @@ function layoutOf(
   rows: readonly (readonly string[])[],
   first: number,
   separator: string,
-  { refuse }: Table,
+  { device }: Stated,
 ): Layout | null {
   const above = rows.slice(0, first).filter((cells) => cells.some(Boolean));
   const heads = above.filter((cells) => cells.slice(1).some(Boolean));
@@ -87,11 +101,11 @@ function layoutOf(
   const stamp = stampOf(row);
   const data = rows.slice(first).filter((cells) => isTime(textAt(cells, stamp)));
   const width = (heads.at(-1) ?? row).length;
-  const texts = [...above.flat(), ...row.filter((cell) => !RATE.test(cell))];
-  const found = Array.from({ length: width }, (_, position) => {
+  const all = Array.from({ length: width }, (_, position) => {
     const head = heads.map((cells) => cells[position] ?? "").filter(Boolean);
     return { position, head, cells: data.map((cells) => cells[position] ?? "") };
-  }).filter(
+  });
+  const found = all.filter(
     ({ position, head, cells }) =>
       !stamp.includes(position) &&
       (head.length > 0 || heads.length === 0 || !isRowNumber(cells)) &&
@@ -99,25 +113,37 @@ function layoutOf(
   );
   const rates = found.flatMap(({ cells }) => cells.filter((cell) => RATE.test(cell)));
   if (found.length === 0) return null;
-  const writes = found.filter(isOfWrites);
-  if (writes.length === 0)
-    refuse(`has no bytes written a second, only ${found[0]?.head.at(-1)?.slice(0, 60)}`);
-  // A title may name the unit of a column whose own head does not.
-  const titles = texts.filter((text) => !found.some(({ head }) => head.includes(text))).join(" ");
-  const names = writes.map(({ head }) => head.at(-1)?.slice(0, 80));
-  const columns = writes.map(({ position, head }, at) => {
-    const isNamed = names.filter((name) => name === names[at]).length === 1;
-    const hasUnits = RATE.exec(row[position] ?? "")?.[2] !== undefined;
+  const writes = device === undefined ? found.filter(isOfWrites) : found;
+  const units = all
+    .filter((column) => !found.includes(column) && isOfUnits(column))
+    .map(({ position }) => position);
+  // A title, or a label in the rows, may name the unit of a column whose own head does not.
+  const titles = [
+    ...above.flat(),
+    ...row.filter((cell, at) => !RATE.test(cell) && !units.includes(at)),
+  ]
+    .filter((text) => !found.some(({ head }) => head.includes(text)))
+    .join(" ");
+  const names = found.map(({ head }) => head.at(-1)?.replace(/\s+/g, " ").slice(0, 80).trim());
+  const side = (units[0] ?? 0) < (found[0]?.position ?? 0) ? -1 : 1;
+  const columns = writes.map((column) => {
+    const { position } = column;
+    const name = names[found.indexOf(column)];
+    const isNamed = name !== undefined && names.indexOf(name) === names.lastIndexOf(name);
+    const head = column.head.join(" ");
+    const unit = unitIn(head);
+    const shared = unit === undefined && units.length === 1 ? units[0] : undefined;
     return {
       position,
-      name: (isNamed ? names[at] : undefined) ?? `column ${position + 1}`,
-      unitBytes: hasUnits ? undefined : (unitIn(head.join(" "), refuse) ?? unitIn(titles, refuse)),
+      name: isNamed ? name : `column ${position + 1}`,
+      head: `${head} ${titles}`,
+      unit: unit ?? unitIn(titles),
+      unitPosition: units.includes(position + side) ? position + side : shared,
     };
   });
   const decimalMark = rates.map(decimalMarkOf).find(Boolean);
   const ignored = found.flatMap((column) => (writes.includes(column) ? [] : column.head.slice(-1)));
-  const windowMs = windowOf(above.flat());
-  return { separator, firstLine: first + 1, width, stamp, columns, ignored, windowMs, decimalMark };
+  return { separator, firstLine: first + 1, width, stamp, columns, ignored, decimalMark };
 }
 
 /** Such a column has no head in an export of pandas. An empty one counts too. */
@@ -131,9 +157,12 @@ function isOfWrites({ head, cells }: Record<"head" | "cells", readonly string[]>
   return hasUnit || !head.some((text) => OTHER_FIGURES.test(text));
 }
 
-function windowOf(heads: readonly string[]): number | undefined {
-  const [, count, unit = ""] = heads.map((text) => WINDOW.exec(text)).find(Boolean) ?? [];
-  return Number(count) * (UNIT_MS[unit] ?? 0) || undefined;
+function isOfUnits({ head, cells }: Record<"head" | "cells", readonly string[]>): boolean {
+  return (
+    /\bunits?$/i.test(head.join()) ||
+    cells.some(isUnit) ||
+    cells.every((cell) => BYTE_RATE.test(cell) && unitIn(cell) !== undefined)
+  );
 }
 
 function isTime(text: string): boolean {
@@ -163,13 +192,23 @@ class PlainReader implements Reader {
   readonly tool = "CSV";
   readonly #table: Table;
   readonly #layout: Layout;
-  readonly #units = new Map<string, number | undefined>();
+  readonly #stated: Stated;
+  readonly #units = new Map<string, Unit>();
+  /** By column, the unit that `--load-unit` explains. */
+  readonly #unclearUnits = new Map<string, string>();
   #previous = "";
 
-  constructor(table: Table, layout: Layout) {
+  constructor(table: Table, layout: Layout, stated: Stated) {
     this.#table = table;
     this.#layout = layout;
-    table.windowMs = layout.windowMs;
+    this.#stated = stated;
+    if (layout.columns.length === 0)
+      table.refuse(`has no bytes written a second, only ${layout.ignored[0]?.slice(0, 60)}`);
+    for (const { name, head } of layout.columns) {
+      const [, count, unit = ""] = WINDOW.exec(head) ?? [];
+      const ms = Number(count) * (UNIT_MS[unit] ?? 0);
+      if (ms > 0) table.windows.set(name, { ms, isMean: !/\birate\(/.test(head) });
+    }
     const ignored = layout.ignored.map((head) => JSON.stringify(head.slice(0, 40))).join(", ");
     if (ignored !== "")
       table.cautions.add(`has figures that are not taken for writes: ${ignored}.`);
@@ -177,7 +216,9 @@ class PlainReader implements Reader {
 
   read(text: string, line: number): void {
     const { separator, firstLine, width, stamp, columns } = this.#layout;
-    if (line < firstLine || text === this.#previous) return;
+    // With a stated interval, rows may share a timestamp that has lost its seconds.
+    const isRepeated = text === this.#previous && this.#stated.intervalMs === undefined;
+    if (line < firstLine || isRepeated) return;
     this.#previous = text;
     const table = this.#table;
     const cells = split(text, separator);
@@ -185,7 +226,7 @@ class PlainReader implements Reader {
     const hasRate = columns.some(({ position }) => RATE.test(cells[position] ?? ""));
     // A repeated head, a footer or a row of totals.
     if (!isTime(time) && (!hasRate || /^[^\d\s]\D*$/.test(time) || /^total/i.test(text))) {
-      if (!hasRate) this.#refuseOtherUnit(cells, line);
+      if (!hasRate) this.#checkHead(cells, line);
       return;
     }
     const hasOpenQuote = text.split('"').length % 2 === 0;
@@ -195,32 +236,54 @@ class PlainReader implements Reader {
       );
     table.begin({ isMeasured: true });
     table.stamps.add(fullStampOf(time));
-    for (const column of columns)
-      table.add(column.name, this.#bytesOf(cells[column.position] ?? "", column, line));
+    for (const column of columns) table.add(column.name, this.#bytesOf(cells, column, line));
   }
 
-  #refuseOtherUnit(head: readonly string[], line: number): void {
-    const { refuse } = this.#table;
-    for (const { position, unitBytes } of this.#layout.columns) {
+  #checkHead(head: readonly string[], line: number): void {
+    for (const { position, name, unit } of this.#layout.columns) {
       const text = head[position] ?? "";
-      if (BYTE_RATE.test(text) && (unitIn(text, refuse) ?? 1) !== (unitBytes ?? 1))
-        refuse(`has a second head in line ${line}, with another unit: export it all in one unit`);
+      if (BYTE_RATE.test(text) && JSON.stringify(unitIn(text)) !== JSON.stringify(unit))
+        this.#flaw(
+          name,
+          `a second head in line ${line}, with another unit: export it all in one unit`,
+        );
     }
   }
 
-  #bytesOf(cell: string, { name, unitBytes }: Column, line: number): number {
-    if (MISSING.test(cell)) return Number.NaN;
-    const { refuse, unitless } = this.#table;
-    const [, amount = "", unit = ""] = RATE.exec(cell) ?? [];
-    if (!this.#units.has(unit)) this.#units.set(unit, unitIn(unit, refuse));
-    const factor = unit === "" ? (unitBytes ?? 1) : this.#units.get(unit);
-    if (unit === "" && unitBytes === undefined) unitless.add(name);
-    const bytes = this.#numberOf(amount) * (factor ?? Number.NaN);
-    if (Number.isNaN(bytes))
-      refuse(
-        `has ${JSON.stringify(cell.slice(0, 40))} in line ${line}: write a rate such as 1250000 or 1.25 MB/s, without separators of thousands`,
-      );
-    return bytes;
+  #bytesOf(cells: readonly string[], column: Column, line: number): number {
+    const { name, position, unitPosition = -1 } = column;
+    const cell = cells[position] ?? "";
+    if (MISSING.test(cell) || this.#table.flaws.has(name)) return Number.NaN;
+    const [, amount = "", own = cells[unitPosition] ?? ""] = RATE.exec(cell) ?? [];
+    const value = this.#numberOf(amount);
+    if (Number.isNaN(value)) {
+      const advice = amount.startsWith("-")
+        ? "a rate cannot be negative, so export it without the minus sign"
+        : "write a rate such as 1250000 or 1.25 MB/s, without separators of thousands";
+      return this.#flaw(name, `${JSON.stringify(cell.slice(0, 40))} in line ${line}: ${advice}`);
+    }
+    if (own !== "" && !this.#units.has(own)) this.#units.set(own, statedUnit(own));
+    const unit = this.#units.get(own) ?? column.unit;
+    const { unitBytes } = this.#stated;
+    if (unit === undefined) {
+      if (unitBytes === undefined && value > 0) this.#table.unitless.add(name);
+      return value * (unitBytes ?? 1);
+    }
+    if (typeof unit === "number")
+      return unit === (unitBytes ?? unit)
+        ? value * unit
+        : this.#flaw(name, `another unit for line ${line} than --load-unit: leave that out`);
+    // One flag cannot stand for the units of single cells, which may differ.
+    if (!this.#unclearUnits.has(name)) this.#unclearUnits.set(name, own);
+    if (own !== this.#unclearUnits.get(name))
+      return this.#flaw(name, `${unit.flaw}, in line ${line}: export it all in one unit`);
+    return value * (unitBytes ?? this.#flaw(name, `${unit.flaw}. ${ASK_UNIT}`));
+  }
+
+  /** Returns the missing value that takes the cell's place. */
+  #flaw(name: string, what: string): number {
+    if (!this.#table.flaws.has(name)) this.#table.flaws.set(name, `has ${what}`);
+    return Number.NaN;
   }
 
   #numberOf(amount: string): number {
@@ -229,16 +292,4 @@ class PlainReader implements Reader {
     if (decimalMark === undefined) return separator === ";" ? Number.NaN : decimalOf(amount);
     return Number(amount.replace(/[.,]/, amount.includes(decimalMark) ? "." : ""));
   }
-}
-
-/** Rates without a unit count as bytes a second, unless they are too small for a disk. */
-export function checkUnit(table: Table, devices: readonly string[], peak: number): void {
-  const name = devices.find((device) => table.unitless.has(device));
-  if (name === undefined) return;
-  const advice = 'Name the unit in the head, as in "writes B/s" or "writes MB/s"';
-  if (peak < BLOCK_SIZE)
-    table.refuse(
-      `has no unit for ${name}, and ${peak} bytes a second are under one block. ${advice}`,
-    );
-  table.cautions.add(`has no unit for ${name}, which is read as bytes a second. ${advice}.`);
 }

@@ -5,22 +5,20 @@ import { stripVTControlCharacters } from "node:util";
 import { escapeControls } from "../../../../../harness/support/input/escape.ts";
 import { MIB, streamText } from "../../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../../harness/support/usage-error.ts";
+import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import type { Recording } from "../../../../../reports/limits/load.ts";
 import { describeBytes } from "../../../../../reports/limits/units.ts";
-import { peakOf } from "../series.ts";
+import { peakOf, RANGES } from "../series.ts";
 import { assumedVolumesOf, chooseDevices } from "./devices.ts";
 import { IostatJsonReader } from "./iostat-json.ts";
-import { otherFormatOf, whyUnread } from "./other-formats.ts";
 import { PERFMON_HEAD, PerfmonReader } from "./perfmon.ts";
-import { checkUnit, plainReaderOf } from "./plain.ts";
+import { ASK_UNIT, plainReaderOf, type Stated } from "./plain.ts";
 import { isSysstat, SysstatReader } from "./sysstat.ts";
 import { type Reader, type Refuse, Table, type Tool } from "./table.ts";
 import { seriesOf } from "./timeline.ts";
 
-export interface RecordingFile {
+export interface RecordingFile extends Stated {
   readonly file: string;
-  readonly device?: string | undefined;
-  readonly intervalMs?: number | undefined;
 }
 
 export interface Reading {
@@ -30,6 +28,8 @@ export interface Reading {
 }
 
 const HINT = "Example: iostat -dxt 1 > load.txt; faultline limits --rtt 30ms --load load.txt";
+const UNREAD =
+  'is in a format that is not read. Give the output of Linux\'s iostat -x or sar -d, perfmon\'s CSV, or a CSV with a time and bytes a second: the head "time,writes B/s", and rows such as "2026-03-02 10:00:00,5000000"';
 /** The format shows within this many characters. */
 const OPENING = 16_384;
 /** A head of perfmon can have tens of thousands of counters. */
@@ -38,7 +38,7 @@ const VOLUMES_LISTED_MAX = 3;
 
 /** @throws UsageError */
 export async function readRecording(
-  { file, device, intervalMs }: RecordingFile,
+  { file, ...stated }: RecordingFile,
   cwd: string,
   signal?: AbortSignal,
 ): Promise<Reading> {
@@ -46,7 +46,10 @@ export async function readRecording(
     throw new UsageError(escapeControls(`--load ${file} ${why}`), HINT);
   };
   const table = new Table(refuse);
-  const tool = await fill(table, streamText(resolve(cwd, file), signal));
+  const tool = await fill(table, streamText(resolve(cwd, file), signal), stated);
+  const { device, intervalMs, unitBytes } = stated;
+  if (unitBytes !== undefined && tool !== "CSV")
+    refuse(`has the units of ${tool}: leave out --load-unit`);
   if (table.count === table.unmeasured.size)
     refuse(
       tool === "iostat"
@@ -54,12 +57,18 @@ export async function readRecording(
         : "has no whole report",
     );
   const devices = chooseDevices(table, device, tool !== "CSV");
+  const flaw = devices.map((name) => table.flaws.get(name)).find(Boolean);
+  if (flaw !== undefined) refuse(flaw);
   const series = seriesOf(table, { devices, tool, intervalMs });
   const peak = peakOf(series);
+  const unitless = devices.find((name) => table.unitless.has(name));
+  if (unitless !== undefined && peak < BLOCK_SIZE)
+    refuse(
+      `has no unit for ${unitless}, and ${peak} bytes a second are under one block. ${ASK_UNIT}`,
+    );
   if (peak === 0) refuse(`shows no writes on ${devices.join(" and ")}`);
   if (!series.bytesPerSecond.every(Number.isSafeInteger))
     refuse("has a rate that no disk reaches, as after a counter's overflow: remove that report");
-  checkUnit(table, devices, peak);
   const leftOutPeak = Math.round(table.leftOutOf(devices));
   if (leftOutPeak > peak)
     table.cautions.add(
@@ -72,7 +81,13 @@ export async function readRecording(
   ];
   const source = escapeControls(`${devices.join(" + ")} in ${file} (${notes.join("; ")})`);
   return {
-    recording: { ...series, source, ...(leftOutPeak > peak && { leftOutPeak }) },
+    recording: {
+      ...series,
+      source,
+      ranges: RANGES,
+      ...(unitless !== undefined && { unitless: escapeControls(unitless) }),
+      ...(leftOutPeak > peak && { leftOutPeak }),
+    },
     cautions: [...table.cautions].map((caution) => escapeControls(`${file} ${caution}`)),
   };
 }
@@ -82,14 +97,14 @@ function listOf(volumes: readonly string[]): string {
 }
 
 /** Returns the tool that wrote the text. */
-async function fill(table: Table, chunks: AsyncIterable<string>): Promise<Tool> {
+async function fill(table: Table, chunks: AsyncIterable<string>, stated: Stated): Promise<Tool> {
   let reader: Reader | undefined;
   let opening = "";
   let rest = "";
   let line = 0;
   const take = (isLast: boolean): Reader => {
     opening ||= rest;
-    reader ??= readerOf(rest, table);
+    reader ??= readerOf(rest, table, stated);
     const pieces = reader instanceof IostatJsonReader ? rest.split("}") : linesOf(rest);
     rest = isLast ? "" : (pieces.pop() ?? "");
     if (rest.length > LINE_MAX) table.refuse(`has a line of over ${LINE_MAX / MIB} MiB`);
@@ -104,7 +119,7 @@ async function fill(table: Table, chunks: AsyncIterable<string>): Promise<Tool> 
     if (rest.length >= OPENING) take(false);
   }
   const { tool } = take(true);
-  if (table.devices.length === 0) table.refuse(whyUnread(opening));
+  if (table.devices.length === 0) table.refuse(opening.trim() === "" ? "is empty" : UNREAD);
   return tool;
 }
 
@@ -113,11 +128,11 @@ function linesOf(text: string): string[] {
   return text.split(text.includes("\r") ? /\r*\n|\r(?!$)/ : "\n");
 }
 
-function readerOf(opening: string, table: Table): Reader {
+function readerOf(opening: string, table: Table, stated: Stated): Reader {
   if (opening.includes("\0"))
     table.refuse("is not text. Convert it with sar -d -p -f <file>, or relog <file> -f csv");
   if (/"(?:sysstat|disk_device)"/.test(opening)) return new IostatJsonReader(table);
   if (PERFMON_HEAD.test(opening)) return new PerfmonReader(table);
-  const mayBePlain = !isSysstat(opening) && otherFormatOf(opening) === undefined;
-  return (mayBePlain ? plainReaderOf(linesOf(opening), table) : null) ?? new SysstatReader(table);
+  const plain = isSysstat(opening) ? null : plainReaderOf(linesOf(opening), table, stated);
+  return plain ?? new SysstatReader(table);
 }

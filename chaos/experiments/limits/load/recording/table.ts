@@ -27,8 +27,10 @@ export class Table {
   readonly cautions: Set<string> = new Set();
   /** The devices whose rates have no unit in the file. */
   readonly unitless: Set<string> = new Set();
-  /** The time that each report is the mean of, if the file says so. */
-  windowMs: number | undefined = undefined;
+  /** Why a column cannot be read. That ends the reading only if the column counts. */
+  readonly flaws: Map<string, string> = new Map();
+  /** The time that a column's query looks back on. `irate()` takes only its last two scrapes. */
+  readonly windows: Map<string, { readonly ms: number; readonly isMean: boolean }> = new Map();
   readonly refuse: Refuse;
   /** Bytes a second, in pages. A page of zeros takes no memory. */
   readonly #devices = new Map<string, (Float32Array | undefined)[]>();

@@ -4,7 +4,12 @@
  * A report of iostat or sar is the mean since the one before, however late it comes. A row of a CSV
  * covers one interval, so a longer step means that rows are missing.
  */
-import { DAY_MS, describeMoment, type Recording } from "../../../../../reports/limits/load.ts";
+import {
+  DAY_MS,
+  describeGaps,
+  describeMoment,
+  type Recording,
+} from "../../../../../reports/limits/load.ts";
 import { describeTime } from "../../../../../reports/limits/units.ts";
 import { HOUR_MS } from "../series.ts";
 import { maySummerTimeStart } from "./dates.ts";
@@ -13,13 +18,18 @@ import type { Table, Tool } from "./table.ts";
 interface Choice {
   readonly devices: readonly string[];
   readonly tool: Tool;
-  /** `--load-interval`, which replaces the file's timestamps. */
+  /** `--load-interval`, the time that each report covers. */
   readonly intervalMs: number | undefined;
 }
 
-/** The reports from the oldest on. */
-interface Timing {
+/** The reports from the oldest on, and their times. NaN for a report without one. */
+interface Clock {
   readonly reports: readonly number[];
+  readonly timeOf: (report: number | undefined) => number;
+  readonly clockStepsMs: readonly number[];
+}
+
+interface Timing {
   /** The time since the report before. NaN if it is unknown. */
   readonly stepsMs: readonly number[];
   /** The part of that time that the report covers. */
@@ -34,8 +44,13 @@ const ASK_INTERVAL = "Give the time between reports, as in --load-interval 5s";
 
 export function seriesOf(table: Table, { devices, tool, intervalMs }: Choice): Recording {
   const rates = table.ratesOf(devices);
-  const { reports, stepsMs, lengthsMs } =
-    intervalMs === undefined ? timingOf(table, tool) : evenTimingOf(table, intervalMs);
+  const windows = devices.flatMap((device) => table.windows.get(device) ?? []);
+  const clock = clockOf(table, tool);
+  const { reports } = clock;
+  const { stepsMs, lengthsMs } =
+    intervalMs === undefined
+      ? timingOf(table, clock, tool, Math.min(...windows.map(({ ms }) => ms)))
+      : evenTimingOf(table, clock, intervalMs);
   const { clocksMs, dates } = table.stamps;
   let lastDate = "";
   const dateOf = clocksMs.map((_, report) => {
@@ -63,33 +78,60 @@ export function seriesOf(table: Table, { devices, tool, intervalMs }: Choice): R
     const anchor = series.anchors.at(-1);
     const isOnClock =
       anchor?.date === date && (anchor.clockMs + atMs - anchor.atMs) % DAY_MS === clockMs;
-    if (intervalMs === undefined && !isOnClock) series.anchors.push({ atMs, date, clockMs });
+    if (!Number.isNaN(clockMs) && clock.clockStepsMs[position] !== 0 && !isOnClock)
+      series.anchors.push({ atMs, date, clockMs });
   }
   // The first row of perfmon is always blank.
   const ends = [reports[tool === "perfmon" ? 1 : 0], reports.at(-1)];
   if (ends.some((report) => report !== undefined && Number.isNaN(rates[report])))
     table.cautions.add("starts or ends with rows that have no value, which are left out.");
-  for (const caution of [...describeGaps(gaps), ...describeLateReport(series)])
-    table.cautions.add(caution);
-  return series;
+  if (gaps.length > 0) table.cautions.add(`does not show the load in ${describeGaps(series)}.`);
+  if (windows.some(({ isMean }) => !isMean))
+    table.cautions.add("has irate(), which misses bursts unless it has a row for every scrape.");
+  for (const caution of describeLateReport(series)) table.cautions.add(caution);
+  const meansMs = windows.flatMap(({ ms, isMean }) => (isMean ? ms : []));
+  const overlapMs = meansMs.length === 0 ? 0 : Math.max(...meansMs) - intervalOf(series.lengthsMs);
+  return overlapMs > 0 ? { ...series, overlapMs } : series;
 }
 
-function evenTimingOf({ count, unmeasured }: Table, intervalMs: number): Timing {
-  const reports = Array.from({ length: count }, (_, report) => report);
-  return {
-    reports,
-    stepsMs: reports.map((report) => (unmeasured.has(report) ? Number.NaN : intervalMs)),
-    lengthsMs: reports.map(() => intervalMs),
-  };
-}
-
-function timingOf({ stamps, count, unmeasured, windowMs, refuse }: Table, tool: Tool): Timing {
+function clockOf({ stamps, count }: Table, tool: Tool): Clock {
   const allMs = stamps.timesMs();
-  const all = Array.from({ length: count }, (_, report) => report);
+  const reports = Array.from({ length: count }, (_, report) => report);
   const timeOf = (report: number | undefined): number => allMs[report ?? -1] ?? Number.NaN;
-  if (tool === "CSV") all.sort((left, right) => timeOf(left) - timeOf(right));
-  const reports = windowMs === undefined ? all : withoutOverlap(all, timeOf, windowMs);
+  if (tool === "CSV") reports.sort((left, right) => timeOf(left) - timeOf(right));
   const clockStepsMs = reports.map((report, at) => timeOf(report) - timeOf(reports[at - 1]));
+  return { reports, timeOf, clockStepsMs };
+}
+
+/** Timestamps still show a gap, even if they are so coarse that reports share them. */
+function evenTimingOf(
+  { unmeasured, refuse }: Table,
+  { reports, clockStepsMs }: Clock,
+  intervalMs: number,
+): Timing {
+  const usualMs = intervalOf(clockStepsMs);
+  if (usualMs + ROUNDING_MS <= intervalMs)
+    refuse(`has a report every ${describeTime(usualMs)}: leave out --load-interval`);
+  let stampedAt = 0;
+  const stepsMs = reports.map((report, at) => {
+    const stepMs = clockStepsMs[at] ?? 0;
+    // The file may start late within its first timestamp.
+    const coveredMs =
+      stampedAt === 0 && clockStepsMs.includes(0) ? usualMs : (at - stampedAt) * intervalMs;
+    if (stepMs !== 0) stampedAt = at;
+    const missing = Math.round((stepMs - coveredMs) / intervalMs);
+    return unmeasured.has(report) ? Number.NaN : intervalMs * (missing > 0 ? 1 + missing : 1);
+  });
+  return { stepsMs, lengthsMs: reports.map(() => intervalMs) };
+}
+
+/** @param windowMs the most that a row covers. Infinity if its head does not say. */
+function timingOf(
+  { stamps, unmeasured, refuse }: Table,
+  { reports, timeOf, clockStepsMs }: Clock,
+  tool: Tool,
+  windowMs: number,
+): Timing {
   const ownMs = reports.map((report, at) =>
     at === 0 || unmeasured.has(report) ? 0 : (clockStepsMs[at] ?? 0),
   );
@@ -104,7 +146,7 @@ function timingOf({ stamps, count, unmeasured, windowMs, refuse }: Table, tool: 
       `has two rows for ${new Date(stamps.clocksMs[reports[twice] ?? 0] ?? 0).toISOString().slice(11, 19)}. Export one column for each disk, with times in UTC and with seconds`,
     );
   const isLateKept = tool === "iostat" || tool === "sar";
-  const usualMs = isLateKept ? Infinity : (windowMs ?? intervalOf(ownMs));
+  const usualMs = isLateKept ? Infinity : Math.min(windowMs, intervalOf(ownMs));
   const stepsMs: number[] = [];
   const lengthsMs = reports.map((report, at) => {
     const stepMs = clockStepsMs[at] ?? 0;
@@ -122,27 +164,10 @@ function timingOf({ stamps, count, unmeasured, windowMs, refuse }: Table, tool: 
       return Math.min(besideMs, usualMs);
     }
     stepsMs.push(stepMs);
-    return Math.round(stepMs / usualMs) > 1 ? usualMs : Math.min(stepMs, windowMs ?? stepMs);
+    return Math.round(stepMs / usualMs) > 1 ? usualMs : Math.min(stepMs, windowMs);
   });
   if (lengthsMs.includes(Infinity)) refuse(`has too few different timestamps. ${ASK_INTERVAL}`);
-  return { reports, stepsMs, lengthsMs };
-}
-
-/** Of rows whose windows overlap, the fewest that still cover the same time. */
-function withoutOverlap(
-  reports: readonly number[],
-  timeOf: (report: number | undefined) => number,
-  windowMs: number,
-): readonly number[] {
-  let coveredMs = Number.NEGATIVE_INFINITY;
-  return reports.filter((report, at) => {
-    const nextMs = timeOf(reports[at + 1]);
-    // Two rows for one time stay, to be refused.
-    const isDouble = [coveredMs, nextMs].includes(timeOf(report));
-    const isNeeded = isDouble || !(nextMs - windowMs <= coveredMs);
-    if (isNeeded) coveredMs = timeOf(report);
-    return isNeeded;
-  });
+  return { stepsMs, lengthsMs };
 }
 
 /** The shorter of the steps beside a report. Infinity if the clock moved in neither. */
@@ -155,15 +180,6 @@ function besideOf(stepsMs: readonly number[], at: number): number {
 function intervalOf(stepsMs: readonly number[]): number {
   const sorted = Float64Array.from(stepsMs.filter((ms) => ms > 0)).sort();
   return sorted[Math.floor(sorted.length / 10)] ?? Infinity;
-}
-
-function describeGaps(gaps: NonNullable<Recording["gaps"]>): readonly string[] {
-  if (gaps.length === 0) return [];
-  const totalMs = gaps.reduce((sum, { forMs }) => sum + (forMs ?? Number.NaN), 0);
-  const count = gaps.length === 1 ? "a gap" : `${gaps.length} gaps`;
-  const all = gaps.length === 1 ? "" : " in all";
-  const length = Number.isNaN(totalMs) ? "" : ` of ${describeTime(totalMs)}${all}`;
-  return [`has ${count}${length}, in which the load is unknown.`];
 }
 
 /** Such a report looks the same as one before which reports were deleted. */
