@@ -39,6 +39,7 @@ export function answerOf(findings: Findings): string {
   if (askedRtt(sweep) === null && curves.length > 0)
     return (
       describeLimits(findings) +
+      (curves[0]?.condition === undefined ? "" : ` For this recording: ${curves[0].condition}.`) +
       (copy === undefined ? "" : ` A recovery site at ${where}: ${copy}.`)
     );
   const [only = "undecided", other] = new Set([...curves.map(headlineOf), ...(copy ? [copy] : [])]);

@@ -115,6 +115,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   if (shell.signal.aborted) return STATUS.interrupted;
   const points = [...allMeasurementsOf(sweep), ...findings.dr];
   if (points.some(({ violations }) => violations.length > 0)) return EXIT_STATUS.fail;
+  if (findings.curves.some(({ condition }) => condition !== undefined)) return EXIT_STATUS.unknown;
   const isAnswered = findings.curves.every((curve) =>
     askedRtt(sweep) === null ? curve.outcome !== "unknown" : answerAt(curve) !== "undecided",
   );

@@ -123,12 +123,13 @@ export function acrossRecording(
   );
   if (decision === null) {
     if (outcome === "unknown") return { ...curve, points };
-    const open = outcome === "below" && obstacle ? judged(obstacle) : ofLink("yes");
+    const { condition, ...unconditional } =
+      outcome === "below" && obstacle ? judged(obstacle) : ofLink("yes");
     return {
       ...curve,
       points,
-      obstacle: open,
-      ...(open.condition && { condition: open.condition }),
+      obstacle: unconditional,
+      ...(condition && { condition }),
     };
   }
   return {
