@@ -164,3 +164,14 @@ export async function inject(
 export function damagesData(fault: string): boolean {
   return faultOf(fault)?.spoilsCopy === true || isSilentOnDisk(fault);
 }
+
+/** The fault changes only timing: every process, disk and link still works. */
+export function onlySlows({
+  fault,
+  how,
+}: {
+  readonly fault: string;
+  readonly how?: unknown;
+}): boolean {
+  return ["delay-link", "jump-clock", "drift-clock"].includes(fault) || how === "slow";
+}

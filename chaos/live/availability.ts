@@ -61,8 +61,8 @@ export function hostStateName(view: HostView, vm: VmStatus | undefined): string 
   const { derived, right } = view;
   if (derived === "redirect")
     return right === "sole" ? "serving its disk to the peer" : "using the peer's disk";
-  if (!isInSync(view) || vm?.redundant !== false) return stateName(derived ?? "starting");
-  return derived === "duplex" ? "in sync" : "in sync (pre-elected)";
+  if (derived === "duplex" && vm?.redundant === false) return "in sync";
+  return stateName(derived ?? "starting");
 }
 
 /** The hosts of a pool do not check their client network, so only an injected cut is known there. */
@@ -96,6 +96,11 @@ function obstacleOf(
   if (!hasClientNetwork(host, vm, rig))
     return { detail: `clients cannot reach host ${host}`, hint: "Restore its client network." };
   if (right !== "ceded") return null;
-  const hint = "Both hosts need a quorum service for that.";
-  return { detail: `host ${host} may not continue standalone`, hint };
+  const detail = `host ${host} may not continue standalone`;
+  if (rig.topology.services.length === 0)
+    return { detail, hint: "Both hosts need a quorum service for that." };
+  return {
+    detail: `${detail}: its peer is pre-elected, as when heartbeats are confirmed too late or a quorum service is out of reach`,
+    hint: "Repair the links, or start the cluster with a longer --failure-timeout.",
+  };
 }

@@ -39,6 +39,8 @@ export interface FaultInstant {
   readonly target: string;
   /** Immediately before the injecting call. */
   readonly at: Micros;
+  /** Tells apart equal faults of one instant. */
+  readonly step?: unknown;
 }
 
 /** Injected faults in the order of their instants. */
@@ -51,6 +53,7 @@ export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
       fault: textField(event, "fault"),
       target: textField(event, "target"),
       at: numberField(event, "atInjectUs"),
+      ...("step" in event && { step: event.step }),
     }))
     .sort((left, right) => left.at - right.at);
 }
@@ -61,12 +64,13 @@ export function isAnnouncement({ source, what, state }: RunEvent): boolean {
 }
 
 /** When the fault was healed; infinity if it never was. */
-export function healedAt({ fault, target, at }: FaultInstant, events: readonly RunEvent[]): Micros {
+export function healedAt({ fault, target, at, step }: FaultInstant, events: readonly RunEvent[]): Micros {
   const healed = events.find(
     (event) =>
       event.what === "fault" &&
       event.state === "healed" &&
       event.atInjectUs === at &&
+      (step === undefined || (event.step ?? step) === step) &&
       event.fault === fault &&
       event.target === target,
   );

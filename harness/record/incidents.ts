@@ -55,6 +55,8 @@ export interface Incident extends GapFigures {
   readonly peakBlocks: number | null;
   /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
   readonly redundantMs: number | null;
+  /** The number of periods that `redundantMs` adds up. Absent before 0.10.0. */
+  readonly redundancyLosses?: number;
 }
 
 export interface StoredIncident extends Incident {
@@ -106,6 +108,7 @@ const incident = v.object({
   isUnprotected: v.exactOptional(v.boolean()),
   peakBlocks: figure,
   redundantMs: figure,
+  redundancyLosses: v.exactOptional(v.number()),
   curve: v.array(point),
 });
 const logSchema = v.object({

@@ -211,8 +211,12 @@ export interface Recovery {
   readonly silentMs?: number;
   /** The parts of the downtime, such as detection and boot. */
   readonly stages: Stages;
-  /** Time to redundancy. Null: the plan left a host down, or the pair did not get there. */
+  /** Time to redundancy: all the time without it after the fault. Null: it was not restored. */
   readonly redundantMs: number | null;
+  /** The number of periods that `redundantMs` adds up. Absent in records before 0.10.0. */
+  readonly redundancyLosses?: number;
+  /** For most of that time the copies were in sync, but only one host could continue alone. */
+  readonly isPreElected?: true;
   /** Other gaps between acknowledgements that exceed 5 × the longest baseline gap. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
   /** Absent in records of version 0.1.0. */

@@ -58,6 +58,8 @@ const recovery = v.looseObject({
     figure,
   ),
   redundantMs: figure,
+  redundancyLosses: v.exactOptional(number),
+  isPreElected: v.exactOptional(v.literal(true)),
   otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
   writeLatencyMs: v.exactOptional(v.object({ before: latency, during: latency, after: latency })),
   applicationWaitMs: v.exactOptional(figure),

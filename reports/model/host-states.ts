@@ -7,8 +7,8 @@ import { type HostState, isState, stateName } from "../trace/columns.ts";
 import { groupBy } from "./lists.ts";
 
 const COLOURS: Readonly<Record<string, readonly HostState[]>> = {
-  green: ["duplex", "pre-elected", "standby", "peer", "member", "healthy"],
-  amber: ["simplex", "unprotected", "fenced"],
+  green: ["duplex", "standby", "peer", "member", "healthy"],
+  amber: ["simplex", "pre-elected", "unprotected", "fenced"],
   teal: ["redirect", "running"],
   blue: ["joining", "resync-source", "resync-target", "primary"],
   purple: ["stopped", "split-brain"],

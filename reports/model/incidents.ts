@@ -54,8 +54,12 @@ export function aftermathFacts(incident: Incident): readonly Fact[] {
   if (incident.isUnprotected === true)
     return [...facts, { label, value: "none", detail: "the VM is unprotected" }];
   if (redundantMs === 0) return [...facts, { label, value: "not lost" }];
-  if (redundantMs !== null)
-    return [...facts, { label, value: `after ${bound}${whole(redundantMs)} ms` }];
+  if (redundantMs !== null) {
+    const { redundancyLosses: losses = 1 } = incident;
+    const time = `${bound}${whole(redundantMs)} ms`;
+    const value = losses > 1 ? `lost ${whole(losses)} times, for ${time} in all` : `after ${time}`;
+    return [...facts, { label, value }];
+  }
   return [
     ...facts,
     { label, value: state === "open" ? "not yet restored" : "unknown", tone: "unknown" },

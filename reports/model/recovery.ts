@@ -44,7 +44,7 @@ export function recoveryView(
       downtime(entry, time),
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
       ...applicationFacts(entry, time),
-      isStack ? readiness(entry, time) : { label: "redundancy", value: redundancy(entry, time) },
+      isStack ? readiness(entry, time) : redundancy(entry, time),
       ...optional("other stalls", otherStalls(entry, time)),
       ...minor(latencies(entry, isCold, time)),
     ],
@@ -130,14 +130,30 @@ function downtime(
 }
 
 /** A service is up if it runs and passes any health check. */
-function readiness({ redundantMs }: Recovery, time: TimeFormat): Fact {
+function readiness({ redundantMs, redundancyLosses = 1 }: Recovery, time: TimeFormat): Fact {
   const label = "services";
   if (redundantMs === null) return { label, value: "not all up again in this run" };
+  if (redundancyLosses > 1)
+    return {
+      label,
+      value: `down ${whole(redundancyLosses)} times, for ${time(redundantMs)} in all`,
+    };
   const value = redundantMs === 0 ? "all stayed up" : `all up again after ${time(redundantMs)}`;
   return { label, value };
 }
 
-function redundancy({ redundantMs }: Recovery, time: TimeFormat): string {
+function redundancy(entry: Recovery, time: TimeFormat): Fact {
+  const detail = "mostly pre-elected: in sync, but only one host could have continued alone";
+  return {
+    label: "redundancy",
+    value: lossText(entry, time),
+    ...(entry.isPreElected && { detail }),
+  };
+}
+
+function lossText({ redundantMs, redundancyLosses = 1 }: Recovery, time: TimeFormat): string {
   if (redundantMs === null) return "not restored in this run";
+  if (redundancyLosses > 1)
+    return `lost ${whole(redundancyLosses)} times, for ${time(redundantMs)} in all`;
   return redundantMs === 0 ? "never lost" : `restored after ${time(redundantMs)}`;
 }

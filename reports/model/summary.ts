@@ -134,7 +134,8 @@ function slowestReturn(document: VerdictDocument, { label }: Fact, time: TimeFor
   if (worst === null || slowest === undefined || isSlowest(worst)) return null;
   const { fault, facts } = recoveryView(slowest, usesServices(document.bed), false, time);
   const fact = facts.find((other) => other.label === label);
-  return fact === undefined ? null : { ...fact, detail: fault };
+  if (fact === undefined) return null;
+  return { ...fact, detail: fact.detail === undefined ? fault : `${fault}; ${fact.detail}` };
 }
 
 /** One row for the checks that have the same reason. */

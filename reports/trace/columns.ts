@@ -20,7 +20,7 @@ export const HOST_STATES = {
   starting: { letter: "o", meaning: "starting" },
   joining: { letter: "j", meaning: "joining lockstep" },
   duplex: { letter: "d", meaning: "redundant" },
-  "pre-elected": { letter: "e", meaning: "redundant (pre-elected)" },
+  "pre-elected": { letter: "e", meaning: "in sync (pre-elected)" },
   simplex: { letter: "s", meaning: "standalone" },
   unprotected: { letter: "u", meaning: "unprotected" },
   "resync-source": { letter: "f", meaning: "resync source" },

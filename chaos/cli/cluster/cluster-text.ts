@@ -12,6 +12,7 @@ import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { factText } from "../../../reports/model/fact.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
+import { AlertNews } from "../../live/alerts/news.ts";
 import { lastReportOf } from "../../live/alerts/unreachable.ts";
 import { applicationFacts } from "../../live/application.ts";
 import { hostStateName } from "../../live/availability.ts";
@@ -95,7 +96,7 @@ export function statusPrinter(
   place: CommandPlace,
 ): (status: ClusterStatus) => void {
   let shown = "";
-  let raised: readonly string[] = [];
+  const news = new AlertNews();
   let height = 0;
   return (status) => {
     if (screen.isTty) {
@@ -113,10 +114,8 @@ export function statusPrinter(
       shown = renderHosts(status);
       out(`${(status.now / 1_000_000).toFixed(1).padStart(7)} s  ${shown}\n`);
     }
-    const { alerts = [] } = status;
-    for (const alert of alerts.filter(({ code }) => !raised.includes(code)))
+    for (const alert of news.take(status.alerts ?? [], status.now))
       out(`${alertLines(alert, screen, place).join("\n")}\n`);
-    raised = alerts.map(({ code }) => code);
   };
 }
 

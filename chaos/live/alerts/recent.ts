@@ -58,6 +58,8 @@ interface Raised {
   readonly source: string;
   readonly detail: string;
   readonly at: Micros;
+  /** The times of the last stalls that this one has replaced. */
+  readonly earlier?: readonly Micros[];
 }
 
 interface Folded {
@@ -96,7 +98,8 @@ const foldOf = eventFold<Folded>(
     if (stall !== null) {
       if (isExplained) return state;
       const key = `${HOST_STALLED} ${source} ${event.what}`;
-      state.raised.set(key, { code: HOST_STALLED, source, detail: stall, at });
+      const earlier = stallsBefore(at, state.raised.get(key));
+      state.raised.set(key, { code: HOST_STALLED, source, detail: stall, at, earlier });
     } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
       const { code, detail } = event;
       if (code === AFTER_TAKEOVER && (isExplained || at - state.unreachableAt < SHOWN_US))
@@ -108,6 +111,11 @@ const foldOf = eventFold<Folded>(
     return state;
   },
 );
+
+function stallsBefore(now: Micros, last: Raised | undefined): readonly Micros[] {
+  if (last === undefined) return [];
+  return [...(last.earlier ?? []), last.at].filter((at) => now - at < SHOWN_US);
+}
 
 function disturb(state: Folded, event: RunEvent): void {
   if (event.what === "fault")
@@ -145,10 +153,13 @@ function stallIn(event: RunEvent, { paired }: Folded): string | null {
 
 type Machine = Pick<MachineLog, "noiseBefore">;
 
-/** A stall is shown once the machine's reading for its time is known. */
+/** A stall needs the machine's reading for its time. Until then, that of an earlier one applies. */
 function withCause(raised: Raised, machine: Machine): readonly Raised[] {
-  const noise = raised.code === HOST_STALLED ? machine.noiseBefore(raised.at) : [];
-  if (noise === null) return [];
+  if (raised.code !== HOST_STALLED) return [raised];
+  const noise = [...(raised.earlier ?? []), raised.at]
+    .map((at) => machine.noiseBefore(at))
+    .findLast((reading) => reading !== null);
+  if (noise === undefined) return [];
   if (noise.length === 0) return [raised];
   return [{ ...raised, code: MACHINE_BUSY, detail: `${raised.detail} (${noise.join(", ")})` }];
 }

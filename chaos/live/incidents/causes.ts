@@ -4,6 +4,7 @@ import { eventFold } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
+import { onlySlows } from "../../faults/registry.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import type { Cause } from "./tracker.ts";
 
@@ -79,6 +80,7 @@ export function causesOf(vm: string, { faults }: ClusterStatus, rig: RealRig): r
       label: `${fault} of ${target}`,
       at,
       isActive: state === "active",
+      onlySlows: onlySlows({ fault }),
     })),
     ...[...exits].map(([name, at]) => ({
       label: `exit of ${name}`,

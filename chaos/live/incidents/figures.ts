@@ -1,7 +1,8 @@
 /** Turns the gaps of an incident into its figures. */
 
+import { lengthOf } from "../../../harness/check/recovery/gaps.ts";
 import type { GapFigures } from "../../../harness/record/incidents.ts";
-import { type GapTally, lengthOf } from "./gaps.ts";
+import type { GapTally } from "./gaps.ts";
 
 /** The tally of the application's site, or without an application that of the best site. */
 export function headlineOf(

@@ -1,5 +1,6 @@
 /** The gaps between one site's replies, and their sum during an incident. */
 
+import { lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 
 /** A longer gap is an outage. It spans two observations of the cluster. */
@@ -17,6 +18,8 @@ export interface Gap {
   readonly lateMs: number;
   /** How often the cluster was observed during the gap. */
   readonly observations: number;
+  /** A write failed in it, so it is an outage whatever its length. */
+  readonly hasFailure?: true;
   /** The reply before it does not prove that clients were served. */
   readonly isLowerBound: boolean;
 }
@@ -38,8 +41,6 @@ export interface GapTally {
   readonly isLowerBound: boolean;
 }
 
-export const lengthOf = ({ from, to }: Gap): Micros => to - from;
-
 /** The time by which the next reply comes if all is well. */
 const dueAt = ({ from, periodMs }: Gap): Micros => from + 1_500 * periodMs;
 
@@ -49,16 +50,22 @@ export function isSilence(gap: Gap): boolean {
 
 /** A gap that a stall of the harness itself has caused is observed at most once, at its end. */
 export function isOutage(gap: Gap): boolean {
+  if (gap.hasFailure) return true;
   return gap.observations > 1 && lengthOf(gap) > 1_000 * OUTAGE_MIN_MS && gap.to > dueAt(gap);
+}
+
+/** An outage counts in full. The pause of a slow probe must not hide a shorter outage. */
+function idleOf(gap: Gap): Micros {
+  if (isOutage(gap)) return 0;
+  return gap.observations > 1 ? 1_000 * gap.periodMs : lengthOf(gap);
 }
 
 export function withGap(tally: GapTally | undefined, gap: Gap): GapTally {
   const { longest = gap, outages = 0, outagesUs = 0, isLowerBound = false } = tally ?? {};
-  // An ordinary pause of a slow probe must not hide a shorter outage.
-  const isLonger =
-    isOutage(gap) === isOutage(longest) ? lengthOf(gap) > lengthOf(longest) : isOutage(gap);
+  // Without an outage, the longest pause is the bound on any that went unseen.
+  const hasOutage = outages > 0 || isOutage(gap);
   return {
-    longest: isLonger ? gap : longest,
+    longest: longestOf([longest, gap], hasOutage ? idleOf : undefined) ?? gap,
     outages: outages + (isOutage(gap) ? 1 : 0),
     outagesUs: outagesUs + (isOutage(gap) ? lengthOf(gap) : 0),
     isLowerBound: isLowerBound || gap.isLowerBound,
@@ -90,6 +97,10 @@ export class SiteGaps {
     this.#waiting = gapFrom(this.#waiting.site, at, periodMs);
   }
 
+  failed(): void {
+    this.#waiting = { ...this.#waiting, hasFailure: true };
+  }
+
   doubtLastReply(): void {
     this.#waiting = { ...this.#waiting, isLowerBound: true };
   }
@@ -99,7 +110,7 @@ export class SiteGaps {
   }
 
   excuse(from: Micros, to: Micros): void {
-    if (isSilence(this.waiting(from))) return;
+    if (this.#waiting.hasFailure || isSilence(this.waiting(from))) return;
     this.#waiting = { ...this.#waiting, from: this.#waiting.from + to - from };
   }
 

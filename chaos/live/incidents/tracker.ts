@@ -6,6 +6,8 @@
  * has recovered joins that incident, and a later one opens the next.
  */
 
+import type { Failure } from "../../../harness/check/recovery/redundancy.ts";
+import type { RedundancyChange } from "../../../harness/check/recovery/redundancy-reports.ts";
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import type { StoredIncident } from "../../../harness/record/incidents.ts";
 import type { Micros, Stages } from "../../../harness/record/types.ts";
@@ -13,6 +15,7 @@ import type { ProbeAnswer } from "../control/control.ts";
 import { figuresOf, headlineOf } from "./figures.ts";
 import { GapLog } from "./gap-log.ts";
 import { type Gap, isOutage, SILENT_US, type Stall } from "./gaps.ts";
+import { LossTally } from "./loss-tally.ts";
 
 /** Something that was done to the cluster, or a process that ended. */
 export interface Cause {
@@ -21,6 +24,8 @@ export interface Cause {
   readonly isActive: boolean;
   /** A command that moves the VM to another host. */
   readonly isMove?: boolean;
+  /** It stops nothing, so redundancy lasts until the hosts report its loss. */
+  readonly onlySlows?: boolean;
 }
 
 export interface Observation {
@@ -33,6 +38,8 @@ export interface Observation {
   readonly isUnchecked?: boolean;
   /** When the cluster last reported a change. It is more exact than the time of an observation. */
   readonly changedAt: Micros;
+  /** The hosts' reports since the last observation, which may have missed a short loss. */
+  readonly changes?: readonly RedundancyChange[];
 }
 
 export interface TrackerOptions {
@@ -69,8 +76,7 @@ interface Open {
   takeover: { readonly outage: Gap; readonly stages: Stages | undefined } | null;
   curve: CurvePoint[];
   troubledAt: Micros;
-  /** Null while the VM is not redundant. */
-  redundantAt: Micros | null;
+  readonly losses: LossTally;
 }
 
 const keyOf = ({ label, at }: Cause): string => `${at} ${label}`;
@@ -110,6 +116,10 @@ export class IncidentTracker {
     const { site = "a" } = this.#options;
     if (this.#writes === null) this.#writes = new GapLog([site], at, periodMs);
     else this.#writes.sites.get(site)?.replied(at, periodMs, lateMs);
+  }
+
+  writeFailed(): void {
+    for (const site of this.#writes?.sites.values() ?? []) site.failed();
   }
 
   /** Clients may have failed since before the last reply. */
@@ -180,7 +190,7 @@ export class IncidentTracker {
     const open = this.#open;
     if (open !== null) {
       open.causes.push(...fresh.slice(0, CAUSES_MAX - open.causes.length));
-      open.redundantAt = isRedundant ? (open.redundantAt ?? changeAt) : null;
+      tallyLosses(open, observation, changeAt);
       const own = open.causes.map(keyOf);
       const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
       if (isTroubled || isCaused || this.#openGaps().some(isOutage)) open.troubledAt = now;
@@ -201,7 +211,7 @@ export class IncidentTracker {
   /** The open incident, with its figures so far. */
   current(): StoredIncident | null {
     if (this.#open === null) return null;
-    const { from, startedAt, symptom, causes, writes, curve, redundantAt } = this.#open;
+    const { from, startedAt, symptom, causes, writes, curve, losses } = this.#open;
     const { isUnprotected, isUnchecked, takeover } = this.#open;
     const { vm, site } = this.#options;
     const pings = figuresOf(this.#pings.tallies(from, this.#observedAt), this.#options);
@@ -222,8 +232,7 @@ export class IncidentTracker {
       ...(takeover?.stages && { stages: takeover.stages }),
       peakBlocks:
         curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
-      ...(isUnprotected && { isUnprotected }),
-      redundantMs: redundantAt === null || isUnprotected ? null : (redundantAt - from) / 1_000,
+      ...(isUnprotected ? { isUnprotected, redundantMs: null } : losses.figures()),
       curve: [...curve, ...end].map((point) => ({ ...point, at: point.at - from })),
     };
   }
@@ -262,7 +271,7 @@ export class IncidentTracker {
         ...this.#points.filter(({ at }) => at > from),
       ],
       troubledAt: this.#observedAt,
-      redundantAt: from,
+      losses: new LossTally(from),
     };
   }
 
@@ -291,6 +300,33 @@ export class IncidentTracker {
       this.#points.findLastIndex(({ at }) => at < time),
     );
   }
+}
+
+/** The observation has the last word, since it also knows the client network and a recovery site. */
+function tallyLosses(open: Open, observation: Observation, changeAt: Micros): void {
+  const { changes = [], isRedundant } = observation;
+  const failures = failuresOf(open, observation);
+  for (const change of changes) {
+    const isRestored = change.state === "redundant";
+    const isOverruled = isRestored && !isRedundant && change === changes.at(-1);
+    if (!isOverruled) open.losses.take(change.at, isRestored, failures);
+  }
+  open.losses.take(changeAt, isRedundant, failures);
+}
+
+/** The first cause dates from the incident's start, because a freeze is noticed late. */
+function failuresOf(
+  { from, causes }: Open,
+  { now, causes: present }: Observation,
+): readonly Failure[] {
+  if (causes.length === 0) return [{ at: from, dueBy: from + LOOK_BACK_US, possibleUntil: from }];
+  const active = present.filter(({ isActive }) => isActive).map(keyOf);
+  return causes.flatMap((cause, index) => {
+    if (cause.onlySlows === true) return [];
+    const at = index === 0 ? from : cause.at;
+    const possibleUntil = active.includes(keyOf(cause)) ? now : at;
+    return { at, dueBy: cause.at + LOOK_BACK_US, possibleUntil };
+  });
 }
 
 function heldUntil(point: CurvePoint, at: Micros): CurvePoint {

@@ -6,14 +6,15 @@
 import { connect } from "node:net";
 import { STATE } from "../../../harness/bed/compose/layout.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
+import { RedundancyReports } from "../../../harness/check/recovery/redundancy-reports.ts";
 import { stagesOf } from "../../../harness/check/recovery/stages.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import { concerns } from "../../../harness/record/by-vm.ts";
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import { isReplicating } from "../../../harness/record/dr.ts";
-import { eventFold } from "../../../harness/record/event-fold.ts";
+import { eventFold, eventsAfter } from "../../../harness/record/event-fold.ts";
 import type { Incident, StoredIncident } from "../../../harness/record/incidents.ts";
-import type { Micros, Stages } from "../../../harness/record/types.ts";
+import type { Micros, RunEvent, Stages } from "../../../harness/record/types.ts";
 import type { GuestPing } from "../../../harness/rig/client.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { CHART_SECONDS } from "../../../reports/console/view.ts";
@@ -71,12 +72,14 @@ export class IncidentWatch {
   readonly #stalls = new Map<string, DiskStalls>();
   readonly #store: IncidentStore;
   readonly #trackers = new Map<string, IncidentTracker>();
+  readonly #reports = new Map<string, RedundancyReports>();
   readonly #curves = new Map<string, CurvePoint[]>();
   readonly #stops: (() => void)[] = [];
   /** The VM that the application uses. */
   readonly #firstVm: string;
   #writeProbe: WriteProbe | undefined;
   #lastTurnAt: Micros;
+  #lastEvent: RunEvent | undefined;
   #isAuditing = false;
   #frozen: readonly string[] = [];
 
@@ -192,6 +195,7 @@ export class IncidentWatch {
       now: rig.now(),
     });
     this.#trackers.set(vm, tracker);
+    this.#reports.set(vm, new RedundancyReports());
     return tracker;
   }
 
@@ -229,6 +233,7 @@ export class IncidentWatch {
     const probe = new WriteProbe({
       session,
       pace: WRITE_PACE,
+      onFailed: () => this.#trackers.get(this.#firstVm)?.writeFailed(),
       onAcknowledged: ({ periodMs, lateMs, latencyMs }) => {
         this.#trackers.get(this.#firstVm)?.acknowledged(this.#now(), periodMs, lateMs);
         for (const listener of this.listeners) listener.acknowledged?.(latencyMs);
@@ -257,7 +262,10 @@ export class IncidentWatch {
     this.#noteFreezes(status);
     reportUnreachable(status, rig);
     const now = this.#now();
+    const fresh = eventsAfter(rig.events(), this.#lastEvent);
+    this.#lastEvent = rig.events().at(-1);
     for (const [name, tracker] of this.#trackers) {
+      const own = fresh.filter((event) => concerns(event, name));
       const vm = status.vms?.find((other) => other.vm === name);
       if (vm !== undefined) this.#takeHostReports(vm, tracker, now);
       const causes = causesOf(name, status, rig);
@@ -268,6 +276,8 @@ export class IncidentWatch {
         isUnchecked: this.whyUnchecked(name) !== undefined,
         isRedundant: vm === undefined ? rig.isRedundant() : isProtected(vm, status, rig),
         changedAt: changedAtOf(rig),
+        // Only the status shows whether a pool has room for another failure.
+        changes: (status.pool ? undefined : this.#reports.get(name)?.take(own)) ?? [],
       });
       if (vm !== undefined) this.#notePlacement(vm, tracker.isOpen() ? causes.at(-1) : undefined);
       if (tracker.isOpen())

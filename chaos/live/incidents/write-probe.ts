@@ -17,6 +17,7 @@ export interface WriteOptions {
   readonly session: Pick<SystemSession, "invoke" | "close">;
   readonly pace: Pick<Pace, "quickMs" | "slowMs">;
   readonly onAcknowledged: (reply: PingReply) => void;
+  readonly onFailed?: () => void;
 }
 
 interface Write {
@@ -62,11 +63,12 @@ export class WriteProbe {
     if (this.#isStopped) return;
     const now = performance.now();
     const { quickMs, slowMs } = this.#options.pace;
-    this.#periodMs = this.#periodAt(now);
+    const last = this.#last;
+    const isDue = last?.outcome !== "pending" || now - last.sentAt > slowMs - quickMs;
+    this.#periodMs = isDue ? this.#periodAt(now) : quickMs;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => void this.#tick(), this.#periodMs);
-    const last = this.#last;
-    if (last?.outcome !== "pending" || now - last.sentAt > slowMs - quickMs) await this.#write(now);
+    if (isDue) await this.#write(now);
   }
 
   #periodAt(now: number): number {
@@ -100,8 +102,10 @@ export class WriteProbe {
     this.#latenciesMs = [...this.#latenciesMs, latencyMs].slice(-LATENCIES_KEPT);
     this.#acknowledgedAt = now;
     this.error = undefined;
+    // A write waits for the previous one, but never for longer than the slow period.
+    const periodMs = this.#periodMs + Math.round(median(this.#latenciesMs) ?? 0);
     this.#options.onAcknowledged({
-      periodMs: this.#periodMs + Math.round(median(this.#latenciesMs) ?? 0),
+      periodMs: Math.min(periodMs, this.#options.pace.slowMs),
       lateMs: hasWaited ? 0 : Math.ceil(spacingMs),
       latencyMs,
     });
@@ -110,6 +114,7 @@ export class WriteProbe {
   #fail(error: string): void {
     const isFirst = this.error === undefined;
     this.error = hideSecrets(error);
+    this.#options.onFailed?.();
     if (isFirst) void this.quicken();
   }
 }

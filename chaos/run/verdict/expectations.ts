@@ -4,7 +4,7 @@
  */
 
 import { isAnnouncement } from "../../../harness/check/events.ts";
-import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
+import { firstReturnAfter } from "../../../harness/check/recovery/redundancy-reports.ts";
 import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import { CONCERNS } from "../../../harness/record/excuse.ts";
@@ -187,8 +187,7 @@ function isFullAtFirst(end: StoredEvent<"resync">, events: readonly RunEvent[]):
 function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly RunEvent[]): Found {
   if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
   const { target, at } = fault;
-  const spanMs = redundantAfter({ fault: "", target, at }, events);
-  const until = spanMs === null ? Number.POSITIVE_INFINITY : at + spanMs * 1_000;
+  const until = firstReturnAfter(at, events);
   const boot = events.find((event) => {
     const isInside = event.at >= at && event.at <= until && event.source === `host ${target}`;
     return isInside && event.what === "vm" && BOOTING.includes(String(event.state));

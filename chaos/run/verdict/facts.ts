@@ -32,6 +32,7 @@ import type { Places } from "../../faults/target.ts";
 import { scopeOfCommand } from "../../faults/vm-target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
+import { effectOf } from "./fault-effects.ts";
 import { isBeyondPromises } from "./promises.ts";
 import { accountedWrites, readOperations } from "./workload.ts";
 
@@ -85,6 +86,7 @@ export function factsOf(evidence: Evidence): Facts {
       { lines, operations, events, writes },
       {
         convergedAt: watchedTo,
+        effectOf: (fault) => effectOf(fault, evidence),
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
         timeoutMs: plan.workload.spec.timeoutMs,
         // A restart behind a load balancer may fail only the requests that were in flight.

@@ -6,7 +6,7 @@ import { concerns } from "../../record/by-vm.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt } from "../events.ts";
-import { redundantAfter } from "./stages.ts";
+import { firstReturnAfter } from "./redundancy-reports.ts";
 
 /** It leaves every host running and every link up, so a failover during it mistakes slow for dead. */
 const SLOWING_FAULT = "delay-link";
@@ -36,9 +36,8 @@ function countInOneVm(events: readonly RunEvent[], { from, to, failoverUs }: Wat
       if (at <= noticedBy) return true;
       // A later loss of redundancy is not this step's.
       const early = events.filter((event) => event.at <= noticedBy);
-      if (redundantAfter(step, early) !== null) return false;
-      const redundantMs = redundantAfter(step, events) ?? Number.POSITIVE_INFINITY;
-      return at <= step.at + 1_000 * redundantMs;
+      if (Number.isFinite(firstReturnAfter(step.at, early))) return false;
+      return at <= firstReturnAfter(step.at, events);
     });
   return failoversIn(events).filter((at) => at >= from && at <= to && !isCaused(at)).length;
 }

@@ -56,10 +56,19 @@ export function paceAt(gaps: readonly Gap[], after: Micros, at: Micros): Micros 
   return recent.map(lengthOf).sort((left, right) => right - left)[PACE.times - 1] ?? 0;
 }
 
-/** The first of equally long ones. */
-export function longestOf(gaps: readonly Gap[]): Gap | null {
-  return gaps.reduce<Gap | null>(
-    (best, gap) => (best === null || lengthOf(gap) > lengthOf(best) ? gap : best),
+/**
+ * Selects the downtime, in a run and in a live cluster: the longest gap, and the first of equally
+ * long ones. It can be applied to its own result and further gaps, so no caller has to keep them.
+ *
+ * @param idleOf the part of a gap in which a probe of varying pace had nothing to send
+ */
+export function longestOf<Own extends Gap>(
+  gaps: readonly Own[],
+  idleOf: (gap: Own) => Micros = () => 0,
+): Own | null {
+  const waitOf = (gap: Own): Micros => lengthOf(gap) - idleOf(gap);
+  return gaps.reduce<Own | null>(
+    (best, gap) => (best === null || waitOf(gap) > waitOf(best) ? gap : best),
     null,
   );
 }

@@ -27,9 +27,10 @@ import {
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { allowForPauses } from "./pauses.ts";
 import { openWait } from "./probe-waits.ts";
+import { type FaultEffect, type RedundancyFigures, redundancyMeter } from "./redundancy.ts";
 import { type Lag, spacingIn, worstLag } from "./resolution.ts";
 import { baselineOf, GAP_FACTOR, gapsOf, probesOf, type SiteProbe } from "./site-probes.ts";
-import { NO_STAGES, recoveryEvents, redundantAfter, stagesOf } from "./stages.ts";
+import { NO_STAGES, recoveryEvents, stagesOf } from "./stages.ts";
 
 export interface RecoveryOptions {
   /** End of the measurement. If null, it ends with the last probe. */
@@ -42,6 +43,8 @@ export interface RecoveryOptions {
   readonly isServiceRequired?: boolean;
   /** Availability includes the requests that the first fault cut off. Default false. */
   readonly countsCutOff?: boolean;
+  /** Default: each fault is one failure, which lasts until it is healed. */
+  readonly effectOf?: (fault: FaultInstant) => FaultEffect;
 }
 
 export interface RecoveryFigures {
@@ -90,7 +93,7 @@ export function checkRecovery(
   const relevant = recoveryEvents(events);
   const lags = lines.filter((line) => line.type === "lag");
   const injections = eventsNamed(events, "fault");
-
+  const redundancyOf = redundancyMeter(events, options.convergedAt ?? Infinity, options.effectOf);
   const ofApplication = applicationMeter(lines, events);
   const meters = probes.map((probe) => ({
     probe,
@@ -100,10 +103,6 @@ export function checkRecovery(
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
-    // If this fault healed with redundancy intact, a later loss belongs to the next fault.
-    const before = relevant.filter(({ at }) => at < next);
-    const isHarmless = span.healedAt < next && redundantAfter(fault, before) === 0;
-    const redundantMs = isHarmless ? 0 : redundantAfter(fault, relevant);
     return meters.map(({ probe, gaps, latencyAround }): Recovery => {
       const { site, waits, baselineLongest } = probe;
       const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
@@ -117,6 +116,7 @@ export function checkRecovery(
         waits: gapsIn(waits.spans, window),
         openWaitUs: openWait(waits, window, isInPace ? noise + pace : noise, isInPace),
         isInPace,
+        keepsFailing: gaps.keepsFailing,
         window,
         baselineLongest,
         baselineWait: waits.baselineLongest,
@@ -124,7 +124,7 @@ export function checkRecovery(
         sent: probe.sent,
         lags,
         events: relevant,
-        redundantMs,
+        redundancy: redundancyOf(fault, next),
       });
       const writeLatencyMs = latencyAround(span);
       const bounded = allowForPauses(entry, { from: fault.at, to: next }, probe.pauses);
@@ -161,20 +161,22 @@ interface Observed {
   readonly openWaitUs: number;
   /** The open gap is one of the pauses between the bursts of a slow service. */
   readonly isInPace: boolean;
+  readonly keepsFailing: boolean;
   readonly baselineLongest: number;
   readonly baselineWait: number;
   readonly period: number;
   readonly sent: readonly Operation[];
   readonly lags: readonly Lag[];
   readonly events: readonly RunEvent[];
-  readonly redundantMs: number | null;
+  readonly redundancy: RedundancyFigures;
 }
 
 function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const named = { fault: fault.fault, target: fault.target };
-  const { open, window, redundantMs } = observed;
+  const { open, window, redundancy } = observed;
   const openUs = open?.to === window.until ? lengthOf(open) : 0;
-  const isDown = !observed.isInPace && openUs > GAP_FACTOR * observed.baselineLongest;
+  const isOverdue = !observed.isInPace && openUs > GAP_FACTOR * observed.baselineLongest;
+  const isDown = isOverdue || (openUs > 0 && observed.keepsFailing);
   const isStalled =
     observed.openWaitUs > GAP_FACTOR * Math.max(observed.baselineLongest, observed.baselineWait);
   const silentUs = Math.max(isDown ? openUs : 0, isStalled ? observed.openWaitUs : 0);
@@ -182,7 +184,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const served = longestOf(open === null ? observed.gaps : [...observed.gaps, open]);
   if (served === null || (served === open && (isDown || observed.gaps.length === 0))) {
     const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
-    return { ...named, ...unknown, stages: NO_STAGES, redundantMs, otherGaps: [] };
+    return { ...named, ...unknown, stages: NO_STAGES, ...redundancy, otherGaps: [] };
   }
   const wait = longestOf(observed.waits);
   // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
@@ -203,7 +205,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     resolutionMs,
     ...silence,
     stages: stagesOf(longest, fault, observed.events),
-    redundantMs,
+    ...redundancy,
     otherGaps: observed.gaps
       .filter((gap) => gap.to <= longest.from || gap.from >= longest.to)
       .filter((gap) => lengthOf(gap) > GAP_FACTOR * observed.baselineLongest)

@@ -49,13 +49,19 @@ export function probesOf(
 /**
  * Divides the whole measurement at the acknowledgements, and leaves out only pauses. It ends at
  * convergence or with the probe's timetable; the `open` gap lasts until then, and `nextAck` is
- * the first acknowledgement after it.
+ * the first acknowledgement after it. `keepsFailing` shows an outage by its failed writes, since
+ * the long baseline gaps of a cold service would excuse its length.
  */
 export function gapsOf(
-  { sent, acks, pauses }: SiteProbe,
+  { sent, givenUp, acks, pauses }: SiteProbe,
   firstFault: Micros,
   convergedAt: Micros | null,
-): { readonly closed: readonly Gap[]; readonly open: Gap; readonly nextAck: Micros } {
+): {
+  readonly closed: readonly Gap[];
+  readonly open: Gap;
+  readonly nextAck: Micros;
+  readonly keepsFailing: boolean;
+} {
   const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
   const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
   // At a low rate, the reply that shows the recovery can come after the last slot.
@@ -65,7 +71,12 @@ export function gapsOf(
   const closed = inside.map((to, index) => ({ from: inside[index - 1] ?? start, to }));
   const open = { from: inside.at(-1) ?? start, to: until };
   const pieces = [...closed, open].flatMap((gap) => outside(gap, pauses));
+  const failed = sent.filter(({ op, invokedAt, end }) => {
+    if (invokedAt < open.from || end.kind === "ok") return false;
+    return (end.kind === "fail" ? end.at : (givenUp.get(op) ?? Infinity)) <= until;
+  });
   return {
+    keepsFailing: inside.length === acks.length && failed.length > GAP_FACTOR,
     closed: pieces.slice(0, -1),
     open: pieces.at(-1) ?? open,
     nextAck: acks[inside.length] ?? Number.POSITIVE_INFINITY,

@@ -1,11 +1,10 @@
 /**
- * Derives the stages of a failover and the time to redundancy from the hosts' events.
+ * Derives the stages of a failover from the hosts' events.
  *
  * In a pair of hosts, the survivor needs a grant from the quorum service. In a pool, whose hosts
  * restart VMs from shared storage, it needs a fencing token from that storage (event `token`).
  * Either way it then announces the VM: it tells the network switches to send it the clients.
  */
-import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, isAnnouncement, nameOf } from "../events.ts";
 import type { Gap } from "./gaps.ts";
@@ -17,7 +16,7 @@ export const NO_STAGES: Stages = {
   serveMs: null,
 };
 
-/** The events that this module reads. */
+/** The events that the stages and the time to redundancy rest on. */
 const RELEVANT: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
   ...["guest-mounted", "guest-booted"],
@@ -95,75 +94,6 @@ function bootStagesOf(
     [booted === undefined ? "mountMs" : "osBootMs"]: span(loaded, mounted),
     recoverMs: span(mounted, started),
   };
-}
-
-/**
- * Milliseconds from the fault until both hosts report `duplex` (redundant) again. 0 if redundancy
- * was never lost, null if it was not restored. The loss may predate the fault.
- */
-export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
-  const sorted = [...events].sort((left, right) => left.at - right.at);
-  if (sorted.some(({ what }) => what === "token")) return poolRedundantAfter(fault, sorted);
-  const changes = sorted.filter(({ what }) => what === "redundancy");
-  if (changes.length > 0) return restoredAfter(fault, changes);
-  const states = new Map<string, string | null>();
-  const isDuplex = (): boolean =>
-    states.size >= 2 && [...states.values()].every((state) => state === "duplex");
-  let isLost: boolean | null = null;
-  for (const event of sorted) {
-    if (event.source === "harness" && event.what === "teardown") break;
-    const changed = stateChange(event, states);
-    if (changed === null) continue;
-    // An earlier fault may already have cost redundancy.
-    if (event.at >= fault.at) isLost ??= !isDuplex();
-    states.set(changed.host, changed.state);
-    if (event.at < fault.at) continue;
-    if (changed.state !== "duplex") isLost = true;
-    else if (isLost && isDuplex()) return (event.at - fault.at) / 1_000;
-  }
-  return isLost !== true && isDuplex() ? 0 : null;
-}
-
-/**
- * As `redundantAfter`, for a pool: until every host is a member (holds a storage lease) and the VM
- * runs.
- */
-function poolRedundantAfter(fault: FaultInstant, sorted: readonly RunEvent[]): number | null {
-  const states = new Map<string, string | null>();
-  let active: string | null = null;
-  let isRedundant = false;
-  for (const event of sorted) {
-    if (event.what === "teardown") break;
-    const changed = stateChange(event, states);
-    if (changed !== null) states.set(changed.host, changed.state);
-    if (changed?.host === active) active = null;
-    if (isAnnouncement(event)) active = nameOf(event.source, "host");
-    const wasRedundant = isRedundant;
-    isRedundant = active !== null && [...states.values()].every((state) => state === "member");
-    if (isRedundant && !wasRedundant && event.at >= fault.at) return (event.at - fault.at) / 1_000;
-  }
-  return isRedundant ? 0 : null;
-}
-
-/** The same for a system whose redundancy the harness records directly. */
-function restoredAfter({ at }: FaultInstant, events: readonly RunEvent[]): number | null {
-  const changes = eventsNamed(events, "redundancy");
-  const restored = changes.find((event) => event.at > at && event.isRedundant === true);
-  if (restored !== undefined) return (restored.at - at) / 1_000;
-  return changes.at(-1)?.isRedundant === true ? 0 : null;
-}
-
-function stateChange(
-  event: RunEvent,
-  known: ReadonlyMap<string, string | null>,
-): { host: string; state: string | null } | null {
-  const host = nameOf(event.source, "host");
-  if (host !== null && event.what === "state" && typeof event.derived === "string") {
-    return { host, state: event.derived };
-  }
-  if (event.what !== "exit" || typeof event.process !== "string") return null;
-  const ended = nameOf(event.process, "host") ?? event.process;
-  return known.has(ended) ? { host: ended, state: null } : null;
 }
 
 /** The first host to go standalone in the window, else the one that announced during the gap. */

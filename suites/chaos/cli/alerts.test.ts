@@ -10,6 +10,7 @@ import { errorAt, placeOf } from "../../../chaos/cli/cluster/place.ts";
 import { startCluster } from "../../../chaos/index.ts";
 import { healthAlerts } from "../../../chaos/live/alerts/alerts.ts";
 import { MachineLog } from "../../../chaos/live/alerts/machine-log.ts";
+import { AlertNews } from "../../../chaos/live/alerts/news.ts";
 import { recentAlerts } from "../../../chaos/live/alerts/recent.ts";
 import { withCommandsAt } from "../../../chaos/live/commands.ts";
 import { rotateLogs } from "../../../chaos/live/logs.ts";
@@ -225,4 +226,22 @@ await t.test("logs stay bounded while their processes append to them", async (t)
   t.ok(readFileSync(`${path}.1`, "utf8") === "z".repeat(1_500_000));
   t.equal(statSync(join(folder, "a.disk")).size, 2_000_000);
   t.notOk(existsSync(join(folder, "b.log.1")));
+});
+
+await t.test("a further stall does not hide the alert while its reading is awaited", async (t) => {
+  const stall = { source: "host a", what: "alert", code: "watcher-starved", detail: "" } as const;
+  const events = [1, 5].map((seconds) => ({ ...stall, at: seconds * SECOND }));
+  const machine = { noiseBefore: (at: number) => (at < 5 * SECOND ? ["busy"] : null) };
+  t.match(recentAlerts({ now: () => 5 * SECOND, events: () => events }, machine), [{ code: "machine-busy" }]);
+});
+
+await t.test("an alert that comes and goes is logged once", async (t) => {
+  const news = new AlertNews();
+  const logged = (seconds: number, code: string, detail: string): number => {
+    news.take([], seconds * SECOND);
+    const alert = { code, details: [detail], hint: "" };
+    return news.take([code === "machine-busy" ? { ...alert, isPast: true } : alert], seconds * SECOND).length;
+  };
+  t.same([0, 7, 200, 400, 800].map((at) => logged(at, "machine-busy", `${at} ms`)), [1, 0, 0, 0, 1]);
+  t.same(["alink0", "alink0", "alink1"].map((link) => logged(900, "link-down", link)), [1, 0, 1]);
 });

@@ -13,7 +13,7 @@ import {
   checkRecovery,
   type RecoveryFigures,
 } from "../../../../harness/check/recovery/recovery.ts";
-import { recoveryEvents, redundantAfter } from "../../../../harness/check/recovery/stages.ts";
+import { redundancyMeter } from "../../../../harness/check/recovery/redundancy.ts";
 import { percentile, summarize } from "../../../../harness/check/stats.ts";
 import { composeVerdict, EXIT_STATUS, guardChecker } from "../../../../harness/check/verdict.ts";
 import { readEvents, readHistory } from "../../../../harness/record/reader.ts";
@@ -179,7 +179,8 @@ await t.test("a pair that lasted until the teardown was always redundant", (t) =
     { at: 51, source: "harness", what: "exit", process: "a" },
   ];
   const fault = { fault: "hang", target: "a", at: 10 };
-  const after = (said: typeof events): number | null => redundantAfter(fault, recoveryEvents(said));
+  const after = (said: typeof events): number | null =>
+    redundancyMeter(said, Infinity)(fault, Infinity).redundantMs;
   t.equal(after(events), 0);
   t.equal(
     after(events.toSpliced(2, 1)),

@@ -167,7 +167,7 @@ await t.test("nor is it blamed if a few writes failed just before the outage", a
   t.match(recovery, [{ interruptionMs: 34 }, { interruptionMs: 12_700 }]);
 });
 
-await t.test("a healed fault is not blamed for a later loss of redundancy", async (t) => {
+await t.test("a harmless fault is not blamed for a later loss of redundancy", async (t) => {
   const run: Run = { faults: [400, 1_000], end: END, outcomeAt: () => SERVED };
   const states = [0, 1_010, 1_500].map((ms): RunEvent => {
     return { at: ms * 1_000, source: "harness", what: "redundancy", isRedundant: ms !== 1_010 };
@@ -175,7 +175,7 @@ await t.test("a healed fault is not blamed for a later loss of redundancy", asyn
   const fault = { fault: "fault-0", target: "a", atInjectUs: 400_000, state: "healed" } as const;
   const healed: RunEvent = { at: 600_000, source: "harness", what: "fault", ...fault };
   t.match(measure(run, [...states, healed]).recovery, [{ redundantMs: 0 }, { redundantMs: 500 }]);
-  t.match(measure(run, states).recovery, [{ redundantMs: 1_100 }, { redundantMs: 500 }]);
+  t.match(measure(run, states).recovery, [{ redundantMs: 0 }, { redundantMs: 500 }]);
 });
 
 /** From 400 ms on, the service replies in bursts 150 ms apart. It refuses writes during `down`. */

@@ -1,6 +1,6 @@
 /**
  * Tests three checks on hand-built events, most with a correct variant as a control: the time until
- * redundancy returns (`redundantAfter`), that only an operator decides which copy survives
+ * redundancy returns (`redundancyMeter`), that only an operator decides which copy survives
  * (`checkChoices`), and that one host serves at a time (`checkOneRunner`).
  *
  * A `state` event gives a host's state, where `duplex` means redundant. A `page` event means that a
@@ -10,7 +10,7 @@
 import t from "tap";
 import { checkChoices } from "../../../../harness/check/pair/choices.ts";
 import { checkOneRunner } from "../../../../harness/check/pair/one-runner.ts";
-import { redundantAfter } from "../../../../harness/check/recovery/stages.ts";
+import { redundancyMeter } from "../../../../harness/check/recovery/redundancy.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { splitEvents } from "./split-record.ts";
 
@@ -29,7 +29,8 @@ await t.test(
       ...[state(1_000, "a", "joining"), state(1_000, "b", "joining")],
       ...[state(3_002_000, "a", "duplex"), state(3_002_000, "b", "duplex")],
     ];
-    t.equal(redundantAfter({ fault: "delay-link", target: "a", at: 2_000 }, events), 3_000);
+    const fault = { fault: "delay-link", target: "a", at: 2_000 };
+    t.equal(redundancyMeter(events, Infinity)(fault, Infinity).redundantMs, 3_000);
     t.end();
   },
 );

@@ -1,0 +1,140 @@
+/** A live incident agrees with the oracle. The real probe and tracker run on a simulated clock. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import t from "tap";
+import { WRITE_PACE } from "../../../../chaos/live/incidents/pace.ts";
+import { IncidentTracker } from "../../../../chaos/live/incidents/tracker.ts";
+import { WriteProbe } from "../../../../chaos/live/incidents/write-probe.ts";
+import {
+  APPLICATIONS,
+  type Application,
+  endOf,
+  FAULT_AT_MS,
+  replyTo,
+} from "../../../support/oracle/applications.ts";
+import { longestGap, timeToRedundancy, type Write } from "../../../support/oracle/figures.ts";
+import { sized } from "../../../support/size.ts";
+
+const DRAWS = { seed: 1, numRuns: sized({ small: 25, full: 500 }) };
+const FAULT = { label: "a fault", at: 1_000 * FAULT_AT_MS, isActive: true };
+
+const newTracker = (): IncidentTracker =>
+  new IncidentTracker({
+    vm: "vm1",
+    now: 0,
+    sites: [],
+    site: "a",
+    resolutionMs: 20,
+    wallTimeOf: String,
+  });
+
+/** Replaces the timers until it is disposed. No real timer can fire meanwhile. */
+function simulatedClock() {
+  const timers = new Set<{ readonly at: number; readonly act: () => void }>();
+  const real = { setTimeout, clearTimeout };
+  let now = 0;
+  performance.now = () => now;
+  Object.assign(globalThis, {
+    setTimeout(act: () => void, ms: number) {
+      const timer = { at: now + ms, act };
+      timers.add(timer);
+      return timer;
+    },
+    clearTimeout: timers.delete.bind(timers),
+  });
+  return {
+    async advanceTo(until: number): Promise<void> {
+      for (;;) {
+        const [next] = [...timers].filter(({ at }) => at <= until).sort((a, b) => a.at - b.at);
+        now = next?.at ?? until;
+        if (next === undefined) return;
+        timers.delete(next);
+        next.act();
+        await Promise.resolve();
+      }
+    },
+    [Symbol.dispose]() {
+      Object.assign(globalThis, real);
+      Reflect.deleteProperty(performance, "now");
+    },
+  };
+}
+
+async function watch(application: Application, isCommand: boolean) {
+  using clock = simulatedClock();
+  const tracker = newTracker();
+  const log: Write[] = [];
+  const probe = new WriteProbe({
+    session: {
+      invoke(_method, _args, done) {
+        const sentAt = performance.now();
+        const { type, at } = replyTo(sentAt, application);
+        log.push({ sentAt: 1_000 * sentAt, endedAt: 1_000 * at, type });
+        const ending = type === "ok" ? { kind: type, value: null } : { kind: type, error: "503" };
+        setTimeout(() => done(ending), at - sentAt);
+      },
+      close: () => undefined,
+    },
+    pace: WRITE_PACE,
+    onAcknowledged: ({ periodMs, lateMs }) =>
+      tracker.acknowledged(1_000 * performance.now(), periodMs, lateMs),
+    onFailed: () => tracker.writeFailed(),
+  });
+  for (let ms = 100; ms <= endOf(application); ms += 100) {
+    await clock.advanceTo(ms);
+    if (isCommand && ms === FAULT_AT_MS - 100) void probe.quicken();
+    const causes = ms < FAULT_AT_MS ? [] : [FAULT];
+    tracker.observe({ now: 1_000 * ms, causes, isRedundant: true, changedAt: 0 });
+  }
+  return {
+    incident: tracker.current(),
+    gapUs: longestGap(log, FAULT.at, 1_000 * performance.now()),
+  };
+}
+
+await t.test("downtime, with cold starts, queues, several outages and no recovery", async (t) => {
+  const property = fc.asyncProperty(APPLICATIONS, fc.boolean(), async (application, isCommand) => {
+    const { incident, gapUs } = await watch(application, isCommand);
+    assert.equal(incident?.downtimeMs, gapUs / 1_000);
+    assert.equal(incident.isLowerBound === true, !application.recovers);
+    assert.ok(Number(incident.outages) >= application.outages.length);
+  });
+  await fc.assert(property, DRAWS);
+  t.pass(`${DRAWS.numRuns} applications`);
+});
+
+await t.test("a slow application has no outage, and one failed write is one", async (t) => {
+  for (const ms of [2, 350, 800, 2_500]) {
+    const steady = { coldMs: ms, warmMs: ms, stallMs: 0, outages: [], recovers: true };
+    t.has((await watch(steady, true)).incident, { outages: 0 }, `${ms} ms`);
+  }
+  const outages = [{ how: "refuses" as const, downMs: 50, upMs: 3_000 }];
+  const brief = { coldMs: 2, warmMs: 2, stallMs: 0, outages, recovers: true };
+  t.has((await watch(brief, true)).incident, { outages: 1 });
+});
+
+await t.test("time to redundancy, with losses between two observations", async (t) => {
+  const times = fc.uniqueArray(fc.integer({ min: FAULT.at + 1, max: FAULT.at + 5e6 }));
+  const property = fc.property(times, fc.boolean(), (drawn, onlySlows) => {
+    const reports = [0, ...drawn]
+      .sort((a, b) => a - b)
+      .map((at, index) => ({ at, host: "b", isDuplex: index % 2 === 0 }));
+    const tracker = newTracker();
+    for (let now = FAULT.at; now <= FAULT.at + 5e6; now += 100_000) {
+      const { at: changedAt = 0, isDuplex: isRedundant = true } =
+        reports.findLast(({ at }) => at <= now) ?? {};
+      const changes = reports
+        .filter(({ at }) => at > now - 100_000 && at <= now)
+        .map(({ at, isDuplex }) => ({ at, state: isDuplex ? "redundant" : "lost" }) as const);
+      tracker.observe({ now, causes: [{ ...FAULT, onlySlows }], isRedundant, changedAt, changes });
+    }
+    const { us, losses } = timeToRedundancy(
+      [{ at: 0, host: "a", isDuplex: true }, ...reports],
+      onlySlows ? [] : [{ at: FAULT.at, surely: Infinity, perhaps: Infinity }],
+      { from: FAULT.at, to: Infinity },
+    );
+    assert.equal(tracker.current()?.redundantMs ?? Infinity, us / 1_000);
+    assert.equal(tracker.current()?.redundancyLosses, losses);
+  });
+  t.doesNotThrow(() => fc.assert(property, DRAWS));
+});

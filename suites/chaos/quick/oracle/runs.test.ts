@@ -1,0 +1,162 @@
+/** The figures of a run agree with the oracle, on generated histories and in a suite. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import t from "tap";
+import { startCluster } from "../../../../chaos/index.ts";
+import { durabilityOf } from "../../../../harness/check/durability/durability.ts";
+import { checkWrites } from "../../../../harness/check/durability/read-back.ts";
+import { operationsOf } from "../../../../harness/check/operations.ts";
+import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
+import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
+import { APPLICATIONS, endOf, FAULT_AT_MS, replyTo } from "../../../support/oracle/applications.ts";
+import { downtime, lostWrites, timeToRedundancy } from "../../../support/oracle/figures.ts";
+import { disagreementsIn, requestsIn } from "../../../support/oracle/stored-run.ts";
+import { sized } from "../../../support/size.ts";
+
+const DRAWS = { seed: 1, numRuns: sized({ small: 40, full: 1_000 }) };
+const PERIOD_US = 250_000;
+const FAULT_AT = 1_000 * FAULT_AT_MS;
+const ENDS = ["ok", "ok", "fail", "info"] as const;
+
+function hangAt(at: number): RunEvent {
+  const fault = { fault: "pause-host", target: "a", atInjectUs: at };
+  return { at, source: "harness", what: "fault", state: "injected", ...fault };
+}
+
+function end(
+  op: number,
+  at: number,
+  type: (typeof ENDS)[number],
+  value: string | null = null,
+): HistoryLine {
+  const shared = { at, op, process: op };
+  return type === "ok" ? { ...shared, type, value } : { ...shared, type, error: "503" };
+}
+
+function write(op: number, at: number, key = `k${op}`): HistoryLine {
+  return { type: "invoke", at, op, process: op, f: "write", key, value: `v${op}`, role: "probe" };
+}
+
+await t.test("downtime, with cold starts, queues, several outages and no recovery", async (t) => {
+  const property = fc.property(APPLICATIONS, (application) => {
+    const until = 1_000 * endOf(application);
+    const lines: HistoryLine[] = [
+      { type: "phase", at: 0, phase: "calm" },
+      { type: "phase", at: FAULT_AT, phase: "fault" },
+    ];
+    for (let at = 0; at < until + PERIOD_US; at += PERIOD_US) {
+      const reply = replyTo(at / 1_000, application);
+      lines.push(write(at, at), end(at, 1_000 * reply.at, reply.type));
+    }
+    const { check, recovery } = checkRecovery(
+      { lines, operations: operationsOf(lines), events: [hangAt(FAULT_AT)] },
+      { convergedAt: until, probePeriodUs: PERIOD_US },
+    );
+    const [least, most] = downtime(requestsIn(lines), {
+      from: FAULT_AT,
+      until,
+      periodUs: PERIOD_US,
+    });
+    const ms = Math.max(recovery[0]?.measuredMs ?? 0, recovery[0]?.silentMs ?? 0);
+    assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
+    if (!application.recovers) assert.notEqual(check.verdict, "pass");
+    else if (application.outages.every(({ how }) => how !== "drops"))
+      assert.equal(check.verdict, "pass");
+  });
+  t.doesNotThrow(() => fc.assert(property, DRAWS));
+});
+
+await t.test("time to redundancy, however often it is lost", async (t) => {
+  const instant = fc.integer({ min: 1, max: 20_000_000 });
+  const report = fc.record({
+    at: instant,
+    host: fc.constantFrom("a", "b"),
+    isDuplex: fc.constantFrom(true, true, false),
+  });
+  const faults = fc.uniqueArray(instant, { minLength: 1, maxLength: 3 });
+  const property = fc.property(fc.array(report, { minLength: 10 }), faults, (drawn, times) => {
+    const reports = drawn.toSorted((a, b) => a.at - b.at);
+    const stops = times
+      .toSorted((a, b) => a - b)
+      .map((at) => ({ at, surely: at, perhaps: Infinity }));
+    const states = reports.map(({ at, host, isDuplex }): RunEvent => {
+      return {
+        at,
+        source: `host ${host}`,
+        what: "state",
+        derived: isDuplex ? "duplex" : "simplex",
+      };
+    });
+    const record = { lines: [], operations: [], events: [...times.map(hangAt), ...states] };
+    const { recovery } = checkRecovery(record, { convergedAt: null });
+    for (const [index, { at: from }] of stops.entries()) {
+      const to = stops[index + 1]?.at ?? Infinity;
+      const { us, losses } = timeToRedundancy(reports, stops, { from, to });
+      assert.equal(recovery[index]?.redundantMs ?? Infinity, us / 1_000);
+      assert.equal(recovery[index]?.redundancyLosses, losses);
+    }
+  });
+  t.doesNotThrow(() => fc.assert(property, DRAWS));
+});
+
+await t.test("lost writes, whether missing or changed", async (t) => {
+  const type = fc.constantFrom(...ENDS);
+  const reads = fc.array(fc.record({ type, finds: fc.constantFrom("own", "other", null) }), {
+    maxLength: 2,
+  });
+  const property = fc.property(fc.array(fc.record({ key: fc.nat(20), type, reads })), (writes) => {
+    const lines = writes.flatMap((one, op) => [
+      write(op, op, `k${one.key}`),
+      end(op, op + 3, one.type),
+    ]);
+    for (const [index, one] of writes.entries()) {
+      for (const read of one.reads) {
+        const op = 1_000 + lines.length;
+        lines.push(
+          {
+            type: "invoke",
+            at: op,
+            op,
+            process: op,
+            f: "read",
+            key: `k${one.key}`,
+            value: null,
+            role: "readback",
+          },
+          end(op, op + 1, read.type, read.finds === "own" ? `v${index}` : read.finds),
+        );
+      }
+    }
+    const { lost } = durabilityOf(checkWrites(operationsOf(lines)), []);
+    assert.equal(lost.acknowledged, lostWrites(requestsIn(lines)));
+  });
+  t.doesNotThrow(() => fc.assert(property, DRAWS));
+});
+
+await t.test("a suite with a flapping link", async (t) => {
+  const flaps = fc.record({
+    level: fc.constantFrom(2, 3),
+    cut: fc.constantFrom("refuse", "blackhole"),
+    downMs: fc.integer({ min: 300, max: 600 }),
+  });
+  const out = t.testdir();
+  for (const { level, ...flap } of fc.sample(flaps, {
+    seed: 1,
+    numRuns: sized({ small: 1, full: 8 }),
+  })) {
+    await using cluster = await startCluster({ bed: "sim", seed: flap.downMs, level, out });
+    await cluster.load("probe");
+    await cluster.inject({
+      fault: "flap-link",
+      on: "standby",
+      channels: ["alink"],
+      ...flap,
+      upMs: 1_800,
+      forMs: 3_000,
+    });
+    await cluster.run(3_000);
+    const { folder, recovery } = await cluster.finish("redundant");
+    t.same(disagreementsIn(folder, { failoverUs: 400_000, services: [] }), []);
+    t.ok(Number(recovery[0]?.redundancyLosses) >= 2);
+  }
+});

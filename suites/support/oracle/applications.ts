@@ -1,0 +1,47 @@
+/** Random applications: cold or warm, with any number of outages. Times are in milliseconds. */
+import fc from "fast-check";
+
+export const FAULT_AT_MS = 20_000;
+const TIMEOUT_MS = 30_000;
+
+export const APPLICATIONS = fc.record({
+  /** The latency until the fault. Above the probe's period, the writes overlap. */
+  coldMs: fc.constantFrom<number>(2, 300, 2_500, 12_000),
+  /** It stalls for this long while it warms up. */
+  stallMs: fc.constantFrom<number>(0, 4_000),
+  warmMs: fc.constantFrom<number>(2, 40, 350),
+  outages: fc.array(
+    fc.record({
+      how: fc.constantFrom("refuses", "queues", "drops"),
+      downMs: fc.integer({ min: 1_600, max: 13_000 }),
+      upMs: fc.integer({ min: 2_500, max: 6_000 }),
+    }),
+    { minLength: 1, maxLength: 3 },
+  ),
+  recovers: fc.constantFrom(true, true, true, false),
+});
+
+export type Application = typeof APPLICATIONS extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** One that does not recover refuses all writes in its last 3 s. */
+export function endOf({ outages }: Application): number {
+  return outages.reduce((at, { downMs, upMs }) => at + downMs + upMs, FAULT_AT_MS + 3_000);
+}
+
+export function replyTo(
+  sentAt: number,
+  { coldMs, stallMs, warmMs, outages, recovers }: Application,
+): { readonly type: "ok" | "fail" | "info"; readonly at: number } {
+  const due = sentAt + (sentAt < FAULT_AT_MS ? coldMs : warmMs);
+  const at = due > 13_000 ? Math.max(due, 13_000 + stallMs) : due;
+  let from = FAULT_AT_MS;
+  for (const { how, downMs, upMs } of outages) {
+    if (at >= from && sentAt < from + downMs) {
+      if (how === "refuses") return { type: "fail", at: Math.max(from, sentAt + 1) };
+      if (how === "drops") return { type: "info", at: sentAt + TIMEOUT_MS };
+      return { type: "ok", at: from + downMs + warmMs };
+    }
+    from += downMs + upMs;
+  }
+  return { type: recovers || at < from ? "ok" : "fail", at };
+}
