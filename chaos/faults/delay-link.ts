@@ -20,6 +20,7 @@ interface Amounts {
   readonly jitterMs: number;
   readonly rateKBps: number;
   readonly lossPercent?: number | undefined;
+  readonly control?: boolean | undefined;
 }
 
 /** Slows links without losing or reordering bytes. */
@@ -43,6 +44,8 @@ export const delayLink = defineFault({
     rateKBps: v.optional(wholeNumber(), 0),
     /** Share of the packets that are lost, and so retransmitted. */
     lossPercent: v.optional(percentage),
+    /** The step adds nothing, and only marks the period that an experiment's control measures. */
+    control: v.optional(v.boolean()),
   },
   flags: {
     ...LINK_FLAGS,
@@ -85,6 +88,15 @@ export const delayLink = defineFault({
       const hint = "`faultline fault list` shows the faults and their options.";
       throw new HarnessError("BAD_SCENARIO", `delay-link: ${conflict}`, { hint });
     }
+    if (spec.control === true) {
+      const proof = () => ({ hasBitten: true, why: "a control, which adds no delay" });
+      return {
+        target: `${target.name} (control)`,
+        at: rig.now(),
+        heal: () => Promise.resolve(),
+        proof,
+      };
+    }
     const { latencyMs, jitterMs, rateKBps, lossPercent } = spec;
     const by = {
       latencyMs,
@@ -96,8 +108,16 @@ export const delayLink = defineFault({
   },
 });
 
-function conflictOf({ latencyMs, jitterMs, rateKBps, lossPercent = 0 }: Amounts): string | null {
+function conflictOf({
+  latencyMs,
+  jitterMs,
+  rateKBps,
+  lossPercent = 0,
+  control,
+}: Amounts): string | null {
   if (jitterMs > latencyMs) return "`jitterMs` must not be above `latencyMs`";
-  if (latencyMs + rateKBps + lossPercent > 0) return null;
+  const hasEffect = latencyMs + rateKBps + lossPercent > 0;
+  if (control === true) return hasEffect ? "a `control` takes no latency, limit or loss" : null;
+  if (hasEffect) return null;
   return "would change nothing: give it a latency, a bandwidth limit or a loss above 0";
 }

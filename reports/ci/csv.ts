@@ -35,6 +35,9 @@ const COLUMNS: readonly (readonly [string, Column])[] = [
   ["peak_divergence_blocks", ({ peakBlocks }) => peakBlocks],
   ["false_failovers", ({ run }) => run?.verdict.falseFailovers],
   ["own_calls_gap_ms", ({ ownGapMs }) => ownGapMs],
+  ["redundancy_losses", ({ redundancyLosses }) => redundancyLosses],
+  ["failed_requests", ({ failedRequests }) => failedRequests],
+  ["recovery_lag_ms", ({ lagMs }) => lagMs],
 ];
 
 const UNIT_WORDS: Readonly<Record<string, string>> = { "%": "percent", B: "bytes", "/s": "per_s" };
@@ -73,7 +76,9 @@ function settingColumns({ runs }: RunSummary): readonly (readonly [string, Colum
       const setting = run?.verdict.vary?.settings.find((own) => own.name === name);
       return setting && (inUnit(setting, unit).value ?? setting.text);
     };
-    return [[title, read] as const];
+    // The released `_kbps` reads as kilobits, so that column has a second name.
+    const titles = new Set([title, title.replace(/_kbps$/, "_kilobytes_per_s")]);
+    return [...titles].map((own) => [own, read] as const);
   });
 }
 

@@ -12,9 +12,9 @@ import {
   type Experiment,
   experimentNotes,
   experimentsOf,
-  FIGURES,
   outside,
   passedText,
+  shownFigures,
   spreadText,
 } from "../model/experiment.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
@@ -80,13 +80,15 @@ export function scenarioTables(summary: RunSummary): readonly (readonly (readonl
   return isEmpty || isReplacedByComparison(summary) ? [] : [table];
 }
 
-function experimentTable({ scenario, cells }: Experiment): readonly (readonly string[])[] {
-  const titles = FIGURES.map(({ label, unit }) => (unit ? `${label} (${unit})` : label));
+function experimentTable(experiment: Experiment): readonly (readonly string[])[] {
+  const { scenario, cells } = experiment;
+  const figures = shownFigures(experiment);
+  const titles = figures.map(({ label, unit }) => (unit ? `${label} (${unit})` : label));
   const rows = cells.map((cell) => [
     cell.verdict,
     valuesText(cell.settings),
     passedText(cell),
-    ...FIGURES.map((figure) => spreadText(cell, figure)),
+    ...figures.map((figure) => spreadText(cell, figure)),
   ]);
   return [["result", scenario, "passed", ...titles], ...rows];
 }

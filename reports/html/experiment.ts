@@ -7,15 +7,15 @@ import {
   type Experiment,
   type ExperimentCell,
   experimentNotes,
-  FIGURES,
   type Figure,
   figureIn,
   passedText,
+  shownFigures,
   spreadOf,
   spreadTexts,
 } from "../model/experiment.ts";
 import { clipped } from "../model/format.ts";
-import { known, largest } from "../model/lists.ts";
+import { known, largest, sum } from "../model/lists.ts";
 import { svg } from "./chart.ts";
 import { badge, legend, note, section, table } from "./parts.ts";
 import type { LinkToRun } from "./service-table.ts";
@@ -37,7 +37,11 @@ const UNITS: Readonly<Record<string, string>> = { B: "bytes", "/s": "per second"
 const KEY = `Each point is a run, and a line joins the medians (for counts, the means). A red ring marks a run
 that did not pass. A cross at the top is a wait that did not end.`;
 
-const colourOf = (curve: number): string => `var(--${COLOURS[curve % COLOURS.length]})`;
+/** More curves than the page has colours get evenly spaced hues. */
+const colourOf = (curve: number, { curves }: Curves): string =>
+  curves.length <= COLOURS.length
+    ? `var(--${COLOURS[curve]})`
+    : `hsl(${Math.round(30 + (300 * curve) / curves.length)} 65% ${curve % 2 === 0 ? 40 : 58}%)`;
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 const titleOf = ({ label, unit }: Figure): string =>
   capitalized(label) + (unit ? ` (${unit})` : "");
@@ -50,23 +54,28 @@ export function experimentSection(
 ): Html {
   const { scenario, names, fixed, cells } = experiment;
   const all = curvesOf(experiment);
-  const entries = all.curves.map(({ label }, index) => ({ label, colour: colourOf(index) }));
-  const rows = cells.map((cell) => rowOf(cell, link));
+  const entries = all.curves.map(({ label }, index) => ({ label, colour: colourOf(index, all) }));
+  const shown = shownFigures(experiment);
+  const rows = cells.map((cell) => rowOf(cell, shown, link));
   return section(
     `${scenario} by ${names.join(" and ")}`,
     isOneOfMany && html`<p>${whatChanged(experiment)}</p>`,
     fixed.length > 0 && note(`With ${valuesText(fixed)}.`),
     entries.length > 1 && legend(entries),
-    html`<div class="curves">${FIGURES.map((figure) => figureChart(all, figure))}</div>`,
+    html`<div class="curves">${shown.map((figure) => figureChart(all, figure))}</div>`,
     note(KEY),
-    html`<div class="cells">${table([...names, "Passed", ...FIGURES.map(titleOf)], rows)}</div>`,
+    html`<div class="cells">${table([...names, "Passed", ...shown.map(titleOf)], rows)}</div>`,
     note(experimentNotes(experiment).join(" ")),
   );
 }
 
-function rowOf(cell: ExperimentCell, link: LinkToRun): readonly Content[] {
+function rowOf(
+  cell: ExperimentCell,
+  shown: readonly Figure[],
+  link: LinkToRun,
+): readonly Content[] {
   const worst = cell.runs.find(({ verdict }) => verdict === cell.verdict);
-  const figures = FIGURES.map((figure) => spreadTexts(cell, figure));
+  const figures = shown.map((figure) => spreadTexts(cell, figure));
   return [
     ...cell.settings.map(({ text }) => html`<strong>${text}</strong>`),
     link(worst, badge(cell.verdict, passedText(cell))),
@@ -83,7 +92,7 @@ function figureChart(all: Curves, figure: Figure): Html {
         const y = figureIn(run, figure);
         return y === null
           ? []
-          : { x: xOf(point), y, colour: colourOf(curve), hasPassed: run.verdict === "pass" };
+          : { x: xOf(point), y, colour: colourOf(curve, all), hasPassed: run.verdict === "pass" };
       }),
     ),
   );
@@ -99,7 +108,7 @@ function figureChart(all: Curves, figure: Figure): Html {
   const lines = all.curves.map(({ points }, curve) =>
     Plot.line(
       points.map((point) => ({ x: xOf(point), y: middleOf(point.cell, figure) })),
-      { x: "x", y: "y", stroke: colourOf(curve), strokeWidth: 1.5 },
+      { x: "x", y: "y", stroke: colourOf(curve, all), strokeWidth: 1.5 },
     ),
   );
   const drawing = svg({
@@ -153,15 +162,24 @@ function axisOf(
   );
   const [min = 0] = values;
   const max = values.at(-1) ?? min;
-  const isSpaced = values
-    .slice(1)
-    .every((value, index) => value - (values[index] ?? 0) >= TICK_GAP_MIN * (max - min));
+  // Like a logarithm, but defined at 0, where a control lies.
+  const constant = values.find((value) => value > 0) ?? 1;
+  const logOf = (value: number): number => Math.log1p(value / constant);
+  const linearGap = closestShare(values);
+  const logGap = min < 0 ? 0 : closestShare(values.map(logOf));
+  const isLog = linearGap < TICK_GAP_MIN && logGap > 2 * linearGap;
   const tickFormat = (value: number): string => value.toLocaleString("en-US");
-  return {
-    ...shared,
-    type: "linear",
-    domain: [min, max],
-    ticks: isSpaced ? values : 5,
-    tickFormat,
-  };
+  const scale = { ...shared, domain: [min, max], tickFormat };
+  if (!isLog) return { ...scale, type: "linear", ticks: linearGap >= TICK_GAP_MIN ? values : 5 };
+  const room = TICK_GAP_MIN * (logOf(max) - logOf(min));
+  const ticks = [min];
+  for (const value of values)
+    if (logOf(value) - logOf(ticks.at(-1) ?? min) >= room) ticks.push(value);
+  return { ...scale, label: `${label}, log scale`, type: "symlog", constant, ticks };
+}
+
+/** The smallest step between ascending places, as a share of their whole range. */
+function closestShare(places: readonly number[]): number {
+  const steps = places.slice(1).map((place, index) => place - (places[index] ?? 0));
+  return Math.min(...steps) / sum(steps);
 }

@@ -25,7 +25,7 @@ export interface Curve {
 }
 
 export interface Curves {
-  /** The setting on the axis: the first one with numbers, or else the first. */
+  /** The setting on the axis: the one with the most numbers, or else the first. */
   readonly name: string;
   readonly isNumeric: boolean;
   readonly curves: readonly Curve[];
@@ -36,8 +36,11 @@ const LIST = new Intl.ListFormat("en-GB");
 const CURVES_NAMED_MAX = 3;
 
 export function curvesOf(experiment: Experiment): Curves {
-  const numeric = experiment.names.findIndex((_name, index) => hasNumbers(experiment, index));
-  return curvesAgainst(experiment, Math.max(0, numeric));
+  const counts = experiment.names.map((_name, index) => {
+    const texts = experiment.cells.map(({ settings }) => settings[index]?.text);
+    return hasNumbers(experiment, index) ? new Set(texts).size : 0;
+  });
+  return curvesAgainst(experiment, Math.max(0, counts.indexOf(Math.max(...counts))));
 }
 
 function hasNumbers({ cells }: Experiment, index: number): boolean {
@@ -85,13 +88,15 @@ export function whatChanged(experiment: Experiment): string {
       FIGURES.map((figure) => ({
         name,
         figure,
-        changes: curves.flatMap((curve) => changeAlong(curve, figure) ?? []),
+        changes: changesAlong(curves, figure),
       })),
     )
     .filter(({ changes }) => changes.length > 0);
   // A lost write or a false failover matters more than any time.
-  const weightOf = ({ figure, changes }: (typeof changed)[number]): number =>
-    (figure.unit === undefined ? 1 : 0) + Math.max(...changes.map(({ share }) => share));
+  const weightOf = ({ figure, changes }: (typeof changed)[number]): number => {
+    if (changed.some((other) => other.figure.label === figure.follows)) return 0;
+    return (figure.unit === undefined ? 1 : 0) + Math.max(...changes.map(({ share }) => share));
+  };
   const [main, ...smaller] = changed.toSorted((left, right) => weightOf(right) - weightOf(left));
   if (main === undefined) return describeNoChange(experiment);
   const { name } = main;
@@ -124,6 +129,17 @@ function describeNoChange({ names, cells }: Experiment): string {
   return `${empty.length} of ${cells.length} cells measured no fault, so the effect of ${LIST.format(names)} is not known.`;
 }
 
+/** Curves that change alike share one entry, which needs no label if they all do. */
+function changesAlong(curves: readonly Curve[], figure: Figure): readonly Change[] {
+  const changes = curves.flatMap((curve) => changeAlong(curve, figure) ?? []);
+  const alike = groupBy(changes, (change) => changeText({ ...change, label: "" }, figure, ""));
+  return [...alike.values()].flatMap((group) => {
+    const named = group.slice(0, CURVES_NAMED_MAX).map(({ label }) => label);
+    const label = group.length === curves.length ? "" : named.join("; ");
+    return group.slice(0, 1).map((change) => ({ ...change, label }));
+  });
+}
+
 /** From the lowest cell to the highest, in the order of the axis. Null if their runs overlap. */
 function changeAlong({ label, points }: Curve, figure: Figure): Change | null {
   const readings = points.flatMap(({ setting, cell }): readonly Reading[] => {
@@ -138,14 +154,20 @@ function changeAlong({ label, points }: Curve, figure: Figure): Change | null {
     ];
   });
   const values = readings.map(({ value }) => value);
-  const low = readings[values.indexOf(Math.min(...values))];
-  const high = readings[values.indexOf(Math.max(...values))];
+  // Of equal readings, those next to the change show where it begins and ends.
+  const least = Math.min(...values);
+  const most = Math.max(...values);
+  const isRising = values.indexOf(least) < values.indexOf(most);
+  const end = values.indexOf(isRising ? most : least);
+  const start = values.lastIndexOf(isRising ? least : most, end);
+  const low = readings[isRising ? start : end];
+  const high = readings[isRising ? end : start];
   if (low === undefined || high === undefined) return null;
   if (amountText(low.value, figure) === amountText(high.value, figure)) return null;
   // A count changes if it occurs in one cell and not in the other, even in a single run.
   const isNew = figure.unit === undefined && low.value === 0;
   if (!isNew && high.spread.min <= low.spread.max) return null;
-  const [from, to] = readings.indexOf(low) < readings.indexOf(high) ? [low, high] : [high, low];
+  const [from, to] = isRising ? [low, high] : [high, low];
   return { label, from, to, share: 1 - low.value / high.value };
 }
 

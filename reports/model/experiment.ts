@@ -17,11 +17,13 @@ export interface Figure {
   /** For a narrow column. */
   readonly short: string;
   /** Absent for a count, which is totalled over a cell's runs. */
-  readonly unit?: "ms" | "blocks";
+  readonly unit?: "ms" | "blocks" | "times" | "requests";
   /** Stands for an infinite value. */
   readonly endless?: string;
   /** Tables show only its median. */
   readonly hasNoRange?: true;
+  /** It mostly changes with that other figure, which then leads the sentence. */
+  readonly follows?: string;
   of(figures: RunFigures, run: VerdictDocument): number | null;
 }
 
@@ -40,6 +42,13 @@ export const FIGURES: readonly Figure[] = [
     endless: "never",
     of: (run) => run.redundancyMs,
   },
+  {
+    label: "losses of redundancy",
+    short: "losses",
+    unit: "times",
+    follows: "time to redundancy",
+    of: (run) => run.redundancyLosses,
+  },
   { label: "peak divergence", short: "diverged", unit: "blocks", of: (run) => run.peakBlocks },
   { label: "lost writes", short: "lost", of: (run) => run.lostWrites },
   {
@@ -49,8 +58,26 @@ export const FIGURES: readonly Figure[] = [
     hasNoRange: true,
     of: (run) => run.writeP50Ms,
   },
+  {
+    label: "p99 under the fault",
+    short: "p99",
+    unit: "ms",
+    endless: "no reply",
+    follows: "downtime",
+    of: (run) => run.faultWriteP99Ms,
+  },
+  {
+    label: "failures under the fault",
+    short: "failed",
+    unit: "requests",
+    follows: "downtime",
+    of: (run) => run.failedRequests,
+  },
+  { label: "lag of the recovery site", short: "lag", unit: "ms", of: (run) => run.lagMs },
   { label: "false failovers", short: "false", of: (_figures, run) => run.falseFailovers ?? null },
 ];
+
+const CELLS_NAMED_MAX = 6;
 
 export interface ExperimentCell {
   /** In the order of the experiment's `names`. */
@@ -180,8 +207,45 @@ export function passedText({ runs }: ExperimentCell): string {
   return `${runs.filter(({ verdict }) => verdict === "pass").length}/${runs.length}`;
 }
 
+/** The downtime, counts above 0, and whatever differs between cells. A note has the others. */
+export function shownFigures({ cells }: Experiment): readonly Figure[] {
+  return FIGURES.filter(
+    (figure) =>
+      figure.short === "downtime" ||
+      new Set(cells.map((cell) => spreadText(cell, figure))).size > 1 ||
+      (figure.unit === undefined && cells.some((cell) => (spreadOf(cell, figure)?.total ?? 0) > 0)),
+  );
+}
+
+function constantsNote(experiment: Experiment): string | false {
+  const [cell] = experiment.cells;
+  const shown = shownFigures(experiment);
+  const texts = FIGURES.flatMap((figure) => {
+    if (cell === undefined || shown.includes(figure)) return [];
+    const spread = spreadOf(cell, figure);
+    if (spread === null) return figure.short === "lost" ? "lost writes not checked" : [];
+    const unit = figure.unit === "ms" && Number.isFinite(spread.median) ? " ms" : "";
+    return `${figure.label} ${spreadText(cell, figure)}${unit}`;
+  });
+  return texts.length > 0 && `In every cell: ${texts.join(", ")}.`;
+}
+
+function preElectionNote({ cells }: Experiment): string | false {
+  const places = cells.flatMap(({ settings, runs }) => {
+    const own = runs.filter(({ recovery }) => recovery.some(({ isPreElected }) => isPreElected));
+    const values = settings.map(({ text }) => text).join(" and ");
+    return own.length === 0 ? [] : `${values} (${counted(own.length, "run")})`;
+  });
+  const more = places.length > CELLS_NAMED_MAX ? " and others" : "";
+  return (
+    places.length > 0 &&
+    `At ${places.slice(0, CELLS_NAMED_MAX).join(", ")}${more}, the pair was in sync but pre-elected: a crash of the elected host would have ended the service.`
+  );
+}
+
 /** What a reader needs to know to interpret the figures. */
-export function experimentNotes({ cells }: Experiment): readonly string[] {
+export function experimentNotes(experiment: Experiment): readonly string[] {
+  const { cells } = experiment;
   const runs = cells.flatMap((cell) => cell.runs);
   const adapted = new Set(runs.flatMap(({ vary }) => vary?.adapted ?? []));
   const isPartial = cells.some((cell) =>
@@ -191,7 +255,9 @@ export function experimentNotes({ cells }: Experiment): readonly string[] {
   const hasOwnRates = runs.every(({ vary }) => vary?.settings.every(({ unit }) => unit !== "/s"));
   const rates = new Set(runs.flatMap(({ rate }) => rate ?? []));
   return [
-    "Figures are the median and range of a cell's runs; lost writes and false failovers are totals. Write latency is the p50 before the first fault. A false failover has no cause but a slow link or machine.",
+    preElectionNote(experiment),
+    constantsNote(experiment),
+    "Figures are the median and range of a cell's runs; lost writes and false failovers are totals. Write latency is the p50 before the first fault; p99 and failures are those under the worst fault. A false failover has no cause but a slow link or machine.",
     isPartial && '"?": some runs of the cell did not measure this.',
     adapted.has("times") &&
       "The scenario's faults were lengthened to outlast a slower failover, which adds to the time to redundancy.",

@@ -56,6 +56,12 @@ export interface RunFigures {
   readonly writeP50Ms: number | null;
   /** The worst p99 write latency during any fault. */
   readonly faultWriteP99Ms: number | null;
+  /** The most probe writes that failed or timed out during any fault. */
+  readonly failedRequests: number | null;
+  /** The highest lag of a recovery site. */
+  readonly lagMs: number | null;
+  /** The most losses of redundancy after any fault. */
+  readonly redundancyLosses: number | null;
   readonly lostWrites: number | null;
   /** Blocks that differ although both hosts consider them in sync. */
   readonly silentBlocks: number | null;
@@ -85,6 +91,9 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     availability: run.availability,
     writeP50Ms: run.calmWriteMs?.p50 ?? null,
     faultWriteP99Ms: largest(recovery.map(faultWriteP99Of)),
+    failedRequests: largest(recovery.map(failuresDuring)),
+    lagMs: run.dr?.lagMs.max ?? null,
+    redundancyLosses: largest(recovery.map((entry) => entry.redundancyLosses ?? null)),
     lostWrites: lostWritesOf(run),
     silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
     problems,
@@ -110,6 +119,11 @@ function ownFiguresOf(
     ownDelayMs: Number.isFinite(delayMs) ? Math.max(0, delayMs) : null,
     ownP50Ms: ownCalls?.latencyMs.p50 ?? null,
   };
+}
+
+function failuresDuring({ writeLatencyMs }: Recovery): number | null {
+  const during = writeLatencyMs?.during;
+  return during === undefined ? null : during.failed + during.unanswered;
 }
 
 /** Infinite if every write during the fault was refused. */

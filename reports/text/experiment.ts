@@ -4,8 +4,9 @@ import { whatChanged } from "../model/curves.ts";
 import {
   type Experiment,
   experimentNotes,
-  FIGURES,
+  type Figure,
   passedText,
+  shownFigures,
   spreadTexts,
 } from "../model/experiment.ts";
 import { sum } from "../model/lists.ts";
@@ -16,6 +17,7 @@ import { COLOURS } from "./verdict.ts";
 type Row = readonly string[];
 
 const GAP = "  ";
+const UNSPLIT_MAX = 5;
 
 export function experimentBlocks(experiment: Experiment, screen: Screen): readonly Row[] {
   const { scenario, names, fixed, cells } = experiment;
@@ -24,22 +26,31 @@ export function experimentBlocks(experiment: Experiment, screen: Screen): readon
   const lines = (text: string): Row => wrap(plainText(text), screen.width);
   return [
     lines(title),
-    tableLines(experiment, screen),
+    tableLines(experiment, shownFigures(experiment), screen),
     lines(whatChanged(experiment)),
     experimentNotes(experiment).flatMap(lines),
   ];
 }
 
-/** The widest form that fits. A narrow screen drops the settings' names, then moves the ranges down. */
-function tableLines(experiment: Experiment, screen: Screen): Row {
+/**
+ * The widest form that fits. A narrow screen drops the settings' names, then moves the ranges down,
+ * and then gets two tables.
+ */
+function tableLines(experiment: Experiment, shown: readonly Figure[], screen: Screen): Row {
+  const narrowest = rowsOf(experiment, shown, { hasNames: false, isStacked: true });
   const forms = [
-    rowsOf(experiment, { hasNames: true, isStacked: false }),
-    rowsOf(experiment, { hasNames: false, isStacked: false }),
-    rowsOf(experiment, { hasNames: true, isStacked: true }),
+    rowsOf(experiment, shown, { hasNames: true, isStacked: false }),
+    rowsOf(experiment, shown, { hasNames: false, isStacked: false }),
+    rowsOf(experiment, shown, { hasNames: true, isStacked: true }),
   ];
   const fits = (form: readonly Row[]): boolean =>
     sum(widthsOf(form).map((width) => width + GAP.length)) - GAP.length <= screen.width;
-  const rows = forms.find(fits) ?? rowsOf(experiment, { hasNames: false, isStacked: true });
+  if (!fits(narrowest) && shown.length > UNSPLIT_MAX) {
+    const half = Math.floor(shown.length / 2);
+    const first = tableLines(experiment, shown.slice(0, half), screen);
+    return [...first, "", ...tableLines(experiment, shown.slice(half), screen)];
+  }
+  const rows = forms.find(fits) ?? narrowest;
   const widths = widthsOf(rows);
   const settings = experiment.names.length;
   const verdicts = experiment.cells.map(({ verdict }) => verdict).values();
@@ -65,12 +76,13 @@ function widthsOf(rows: readonly Row[]): readonly number[] {
 /** Two rows of headings, then the cells. */
 function rowsOf(
   { names, cells }: Experiment,
+  shown: readonly Figure[],
   { hasNames, isStacked }: { readonly hasNames: boolean; readonly isStacked: boolean },
 ): readonly Row[] {
   const blank = names.map(() => "");
   const body = cells.flatMap((cell) => {
     const head = [...cell.settings.map(({ text }) => plainText(text)), passedText(cell)];
-    const figures = FIGURES.map((figure) => spreadTexts(cell, figure).map(withoutSeparators));
+    const figures = shown.map((figure) => spreadTexts(cell, figure).map(withoutSeparators));
     const beside = figures.map(([middle = "", range]) => (range ? `${middle} (${range})` : middle));
     if (!isStacked) return [[...head, ...beside]];
     const ranges = figures.map(([, range = ""]) => range);
@@ -78,8 +90,8 @@ function rowsOf(
     return ranges.join("") === "" ? [first] : [first, [...blank, "", ...ranges]];
   });
   return [
-    [...blank, "pass", ...FIGURES.map(({ short }) => short)],
-    [...(hasNames ? names.map(plainText) : blank), "", ...FIGURES.map(({ unit = "" }) => unit)],
+    [...blank, "pass", ...shown.map(({ short }) => short)],
+    [...(hasNames ? names.map(plainText) : blank), "", ...shown.map(({ unit = "" }) => unit)],
     ...body,
   ];
 }

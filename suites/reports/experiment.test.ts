@@ -51,14 +51,15 @@ const RUNS = [
 
 await t.test("the terminal has a row for each cell, in the order given", async (t) => {
   const text = renderSummary(summaryOf(RUNS), SCREEN);
-  t.match(text, /^1000ms +2\/3 +1050 \(1040–no end\) +never .*\n200ms +3\/3 +250 \(240–260\) /m);
+  t.match(text, /^1000ms +2\/3 +1050 \(1040–no end\)\n200ms +3\/3 +250 \(240–260\)$/m);
+  t.match(text, "In every cell: time to redundancy never");
   t.match(text, "FAIL  a/b [failureTimeout=1000ms], seed 2");
   t.match(
     renderMarkdown(summaryOf(RUNS)),
     "| fail | failureTimeout=1000ms | 2/3 | 1,050 (1,040–no end) |",
   );
-  const narrow = renderSummary(summaryOf(RUNS), { ...SCREEN, width: 60 });
-  t.match(narrow, /^200ms +3\/3 +250 .*\n +240–260$/m);
+  const narrow = renderSummary(summaryOf(RUNS), { ...SCREEN, width: 30 });
+  t.match(narrow, /^200ms +3\/3 +250\n +240–260$/m);
 });
 
 await t.test("a run without figures is counted, and marks its cell", async (t) => {
@@ -147,4 +148,14 @@ await t.test("a value stays text", async (t) => {
   t.notMatch(renderReport(runs), "=<b>");
   t.match(renderCsv(summaryOf(runs)), ",'=<b>\r\n");
   t.match(renderMarkdown(summaryOf(runs)), "mode==\\<b\\>");
+});
+
+await t.test("the sentence names the edge of a change, and equal curves once", async (t) => {
+  const runs = [2, 3].flatMap((level) =>
+    [20, 50, 100, 1_000].flatMap((ms) =>
+      cell([{ name: "level", text: `${level}`, value: level }, timeout(ms)], [50, 50], { falseFailovers: ms > 100 ? 1 : 0 }),
+    ),
+  );
+  t.equal(sentenceOf(runs), "The number of false failovers rose from 0 at failureTimeout=100ms to 2 at 1000ms.");
+  t.match(renderReport(runs), "failureTimeout (ms), log scale", "the setting with more values");
 });

@@ -1,6 +1,6 @@
 /** The flags of `faultline fault`, made from the faults' definitions. */
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
-import { readBandwidth } from "../../experiments/limits/question/flags.ts";
+import { readBandwidth } from "../../../harness/support/input/bandwidth.ts";
 import type { Flag } from "../../faults/fault.ts";
 import { FAULTS, faultOf } from "../../faults/registry.ts";
 import { parseDelay, parseDuration, parsePercent } from "../shared/values.ts";

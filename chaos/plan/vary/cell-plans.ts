@@ -11,6 +11,7 @@ import { UnfitWorkload } from "../load.ts";
 import type { Plan } from "../plan.ts";
 import type { RunSettings } from "../settings.ts";
 import { adaptBuiltIn, withoutFixedTimeout } from "./built-in.ts";
+import { withControls } from "./control.ts";
 import type { Assignment, Cell } from "./grid.ts";
 import { type Keys, REFERENCE, type Written } from "./names.ts";
 import { asWritten } from "./values.ts";
@@ -135,7 +136,7 @@ export function withValues(written: Written, cell: Cell): Written {
     const isOneChannel = keys.at(-1) === "channels" && typeof spelt === "string";
     edited = withValue(edited, keys, asWritten(isOneChannel ? [spelt] : spelt));
   }
-  return edited as Written;
+  return withControls(edited as Written, cell);
 }
 
 /** Copies each level, because YAML aliases may share a step. Undefined removes the field. */

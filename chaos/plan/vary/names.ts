@@ -93,7 +93,7 @@ export function findSetting(
     const fields = settings.map((keys) => String(keys.at(-1)));
     const near = didYouMean(name.slice(name.lastIndexOf(".") + 1), fields);
     const paths = settings.filter((keys) => name.includes(".") && name.endsWith(`.${keys.at(-1)}`));
-    const hint = paths.length === 0 ? REFERENCE : `Use ${pathsText(paths)}.`;
+    const hint = paths.length === 0 ? hintFor(name) : `Use ${pathsText(paths)}.`;
     throw new UsageError(
       `vary: ${scenario} has no setting ${name}${paths.length === 0 ? near : ""}`,
       hint,
@@ -104,6 +104,18 @@ export function findSetting(
     `vary: ${name} is ambiguous in ${scenario}`,
     `Use ${pathsText([found, ...others])}.`,
   );
+}
+
+const LINK_FIELDS = [
+  [/^(packet)?loss/i, "lossPercent"],
+  [/^(bandwidth|rateKBps)/i, "rateKBps"],
+  [/^(latency|delay)/i, "latencyMs"],
+  [/^jitter/i, "jitterMs"],
+] as const;
+
+function hintFor(name: string): string {
+  const field = LINK_FIELDS.find(([guess]) => guess.test(name))?.[1];
+  return field === undefined ? REFERENCE : `Vary ${field}, in a scenario with a delay-link step.`;
 }
 
 function pathsText(settings: readonly Keys[]): string {

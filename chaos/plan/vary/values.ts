@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { parseDocument, stringify } from "yaml";
 import { parseMiles } from "../../../harness/record/fibre.ts";
 import type { VariedSetting } from "../../../harness/record/variation.ts";
+import { readBandwidth } from "../../../harness/support/input/bandwidth.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { readPerSecond } from "../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -15,6 +16,8 @@ export const EXAMPLE = "Example: --vary failureTimeout=200ms,500ms,1s";
 
 const NUMBER = /^-?\d*\.?\d+$/;
 const WITH_UNIT = /^-?\d*\.?\d+ ?([^\d\s.:-][^\d]*)$/;
+const RANGE = /^(\d+(?:\.\d+)?)([a-z%/]*)\.\.(\d+(?:\.\d+)?)([a-z%/]*)$/i;
+const RANGE_STEPS = 4;
 const TIME_FIELD = /[a-z](Ms|Us)$|^(rtt|quorumRtt|assumedRtt|failureTimeout|lease|dr|wait)$/;
 
 /**
@@ -30,7 +33,35 @@ export function readValues(name: string, given: unknown): readonly Spelt[] {
     const hint = "A comma separates the values. Write 1000, not 1,000.";
     throw new UsageError(`vary: ${name} has the value ${spell(padded)}`, hint);
   }
-  return withTrailingUnit(name, values);
+  const all = withTrailingUnit(
+    name,
+    values.flatMap((value) => expanded(name, value)),
+  );
+  return name.endsWith("KBps") ? all.map(inKilobytes) : all;
+}
+
+/** `0..600mi` is five evenly spaced values. */
+function expanded(name: string, value: Spelt): readonly Spelt[] {
+  const range = typeof value === "string" ? RANGE.exec(value) : null;
+  if (range === null) return [value];
+  const [text, first, firstUnit, last, unit = ""] = range;
+  const from = Number(first);
+  const step = (Number(last) - from) / RANGE_STEPS;
+  if (step <= 0 || (firstUnit !== "" && firstUnit !== unit)) {
+    const hint = "Write the lower end first, and both in one unit: 200..1000ms.";
+    throw new UsageError(`vary: ${name} has the range ${text}`, hint);
+  }
+  const isWhole = step >= 1 && Number.isInteger(from) && Number.isInteger(Number(last));
+  return Array.from({ length: RANGE_STEPS + 1 }, (_, index) => {
+    const amount = Number((from + index * step).toFixed(isWhole ? 0 : 6));
+    return `${amount}${unit}`;
+  });
+}
+
+/** A rate below 1 kB/s keeps its fraction and is refused, because 0 would mean no limit. */
+function inKilobytes(value: Spelt): Spelt {
+  const rate = typeof value === "string" ? readBandwidth(value) : null;
+  return rate === null ? value : String(Math.round(rate) || rate);
 }
 
 /** The text is the inside of a YAML list, so a value may be a list or a range. */

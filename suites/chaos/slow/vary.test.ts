@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import t from "tap";
+import { readValues } from "../../../chaos/plan/vary/values.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
@@ -79,4 +80,43 @@ await t.test("a failover is false if only a slow link preceded it", async (t) =>
   t.equal(await countWith(600, 5), 0, "the hang caused its failover");
   t.equal(await countWith(600, 300), 1);
   t.equal(await countWith(50, 300), 1, "a hang that went unnoticed accounts for none");
+});
+
+const withStep = (step: string, topology = ""): string =>
+  `workload: probe\nload: { rate: 20 }\nconverge: duplex\ntopology: { preferred: a, ${topology} }\nsteps: [{ atMs: 0, ${step} }]`;
+const DELAY = "fault: delay-link, on: between-sites";
+
+await t.test("every loss of redundancy counts, for as long as it lasted", async (t) => {
+  const cases = [
+    [withStep("fault: pause-host, on: active, forMs: 1s"), 1, "pass", 1, 2_000],
+    [withStep(`${DELAY}, rateKBps: 50, forMs: 10s`, "distance: 150mi"), 2, "pass", 1, 6],
+    [withStep("fault: flap-link, on: standby, channels: [alink], upMs: 3s, forMs: 20s"), 1, "fail", 6, 9_200],
+    [withStep(`${DELAY}, latencyMs: 200, jitterMs: 200, forMs: 20s`, "distance: 100mi, failureTimeout: 400ms"), 1, "fail", 2, 17_500],
+  ] as const;
+  for (const [text, seed, verdict, redundancyLosses, ms] of cases) {
+    const run = await verdictOf(text, `--seed ${seed} --max-redundancy 3s`);
+    t.has(run, { verdict, recovery: [{ redundancyLosses }] });
+    const { redundantMs, isPreElected = false } = run.recovery[0] ?? {};
+    t.ok(Math.abs(Number(redundantMs) - ms) < 1 + ms / 50, `${redundantMs} ms`);
+    t.equal(isPreElected, text.includes("jitterMs"));
+  }
+});
+
+await t.test("0 is the control, and the table shows the latency under the fault", async (t) => {
+  const steps = {
+    latencyMs: `${DELAY}, latencyMs: 5, jitterMs: 1`,
+    slowMs: "fault: break-disk, on: standby, how: slow",
+  };
+  for (const [field, step] of Object.entries(steps)) {
+    writeFileSync(join(cwd, "mine.yaml"), withStep(`${step}, forMs: 1s`, "distance: 10mi"));
+    const { status, out, err } = await faultline(`run mine.yaml --bed sim --seed 1 --vary ${field}=0,20`);
+    t.equal(status, 0, err);
+    t.match(out, /pass +downtime +p99\n.*\n0ms .* \d\.\d\n20ms .* \d\d\n/);
+  }
+});
+
+await t.test("a value may be a range or a bandwidth", async (t) => {
+  t.same(readValues("distance", "0..600mi"), ["0mi", "150mi", "300mi", "450mi", "600mi"]);
+  t.same(readValues("rateKBps", "0,1,10Mbit"), ["0", "125", "1250"]);
+  t.throws(() => readValues("forMs", "200ms..1s"), /has the range/);
 });

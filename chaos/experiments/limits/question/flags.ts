@@ -9,6 +9,7 @@ import {
   rttOfMiles,
 } from "../../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
+import { readBandwidth } from "../../../../harness/support/input/bandwidth.ts";
 import { readDuration, readDurationWithUnit } from "../../../../harness/support/input/duration.ts";
 import { readPerSecond } from "../../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
@@ -30,7 +31,6 @@ const KM: Reader = (text) => {
   if (length === null || !/[a-z]/i.test(text)) return length;
   return Number((length * KM_PER_MILE).toPrecision(14));
 };
-const BANDWIDTH = /^(\d*\.?\d+)\s*(?:([kmgt])(i)?)?(bits?|bytes?|b)(ps|\/s(?:ec(?:ond)?)?)?$/i;
 /** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
 const BYTES: Reader = (text) => {
   const [, amount, prefix = "", binary] =
@@ -201,22 +201,6 @@ export function read(name: Flag, text: string, flag = name): number {
   throw refuse(
     `must be a ${units === undefined ? "whole " : ""}number from ${min} to ${max}${unit}`,
   );
-}
-
-/**
- * In kilobytes per second: `100Mbit`, `861 Mbits/sec`, `25MB/s`, `112 MiB/s`. Null without a unit
- * that tells bits from bytes.
- */
-export function readBandwidth(text: string): number | null {
-  const [, amount, prefix, binary, unit = "", per = ""] = BANDWIDTH.exec(text.trim()) ?? [];
-  const isBytes = /byte/i.test(unit) || (unit === "B" && per !== "PS");
-  const isSize = per === "" && !/bit/i.test(unit);
-  // People type `mb/s` for either.
-  if (amount === undefined || isSize || /[mgt]b\//.test(text)) return null;
-  const power = prefix === undefined ? 0 : 1 + "kmgt".indexOf(prefix.toLowerCase());
-  // iperf's `MBytes/sec` are binary.
-  const base = binary !== undefined || unit + per === "Bytes/sec" ? 1_024 : 1_000;
-  return (Number(amount) * base ** power) / (isBytes ? 1_000 : 8_000);
 }
 
 /** In bytes a second: `45MB/s`, `200Mbit`, `1TB/day`, `40 GiB per hour`. Null for any other text. */

@@ -1,6 +1,7 @@
 /** Tests that flags take units as tools print them, and never guess what a separator means. */
 import t from "tap";
-import { read, readBandwidth } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { read } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { readBandwidth } from "../../../../harness/support/input/bandwidth.ts";
 import { ambiguityIn } from "../../../../harness/support/input/separators.ts";
 import { commandHere } from "../../cli/here.ts";
 
