@@ -64,7 +64,10 @@ export function isAnnouncement({ source, what, state }: RunEvent): boolean {
 }
 
 /** When the fault was healed; infinity if it never was. */
-export function healedAt({ fault, target, at, step }: FaultInstant, events: readonly RunEvent[]): Micros {
+export function healedAt(
+  { fault, target, at, step }: FaultInstant,
+  events: readonly RunEvent[],
+): Micros {
   const healed = events.find(
     (event) =>
       event.what === "fault" &&

@@ -153,9 +153,14 @@ await t.test("a value stays text", async (t) => {
 await t.test("the sentence names the edge of a change, and equal curves once", async (t) => {
   const runs = [2, 3].flatMap((level) =>
     [20, 50, 100, 1_000].flatMap((ms) =>
-      cell([{ name: "level", text: `${level}`, value: level }, timeout(ms)], [50, 50], { falseFailovers: ms > 100 ? 1 : 0 }),
+      cell([{ name: "level", text: `${level}`, value: level }, timeout(ms)], [50, 50], {
+        falseFailovers: ms > 100 ? 1 : 0,
+      }),
     ),
   );
-  t.equal(sentenceOf(runs), "The number of false failovers rose from 0 at failureTimeout=100ms to 2 at 1000ms.");
+  t.equal(
+    sentenceOf(runs),
+    "The number of false failovers rose from 0 at failureTimeout=100ms to 2 at 1000ms.",
+  );
   t.match(renderReport(runs), "failureTimeout (ms), log scale", "the setting with more values");
 });

@@ -232,7 +232,9 @@ await t.test("a further stall does not hide the alert while its reading is await
   const stall = { source: "host a", what: "alert", code: "watcher-starved", detail: "" } as const;
   const events = [1, 5].map((seconds) => ({ ...stall, at: seconds * SECOND }));
   const machine = { noiseBefore: (at: number) => (at < 5 * SECOND ? ["busy"] : null) };
-  t.match(recentAlerts({ now: () => 5 * SECOND, events: () => events }, machine), [{ code: "machine-busy" }]);
+  t.match(recentAlerts({ now: () => 5 * SECOND, events: () => events }, machine), [
+    { code: "machine-busy" },
+  ]);
 });
 
 await t.test("an alert that comes and goes is logged once", async (t) => {
@@ -240,8 +242,17 @@ await t.test("an alert that comes and goes is logged once", async (t) => {
   const logged = (seconds: number, code: string, detail: string): number => {
     news.take([], seconds * SECOND);
     const alert = { code, details: [detail], hint: "" };
-    return news.take([code === "machine-busy" ? { ...alert, isPast: true } : alert], seconds * SECOND).length;
+    return news.take(
+      [code === "machine-busy" ? { ...alert, isPast: true } : alert],
+      seconds * SECOND,
+    ).length;
   };
-  t.same([0, 7, 200, 400, 800].map((at) => logged(at, "machine-busy", `${at} ms`)), [1, 0, 0, 0, 1]);
-  t.same(["alink0", "alink0", "alink1"].map((link) => logged(900, "link-down", link)), [1, 0, 1]);
+  t.same(
+    [0, 7, 200, 400, 800].map((at) => logged(at, "machine-busy", `${at} ms`)),
+    [1, 0, 0, 0, 1],
+  );
+  t.same(
+    ["alink0", "alink0", "alink1"].map((link) => logged(900, "link-down", link)),
+    [1, 0, 1],
+  );
 });

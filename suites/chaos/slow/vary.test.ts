@@ -90,8 +90,23 @@ await t.test("every loss of redundancy counts, for as long as it lasted", async 
   const cases = [
     [withStep("fault: pause-host, on: active, forMs: 1s"), 1, "pass", 1, 2_000],
     [withStep(`${DELAY}, rateKBps: 50, forMs: 10s`, "distance: 150mi"), 2, "pass", 1, 6],
-    [withStep("fault: flap-link, on: standby, channels: [alink], upMs: 3s, forMs: 20s"), 1, "fail", 6, 9_200],
-    [withStep(`${DELAY}, latencyMs: 200, jitterMs: 200, forMs: 20s`, "distance: 100mi, failureTimeout: 400ms"), 1, "fail", 2, 17_500],
+    [
+      withStep("fault: flap-link, on: standby, channels: [alink], upMs: 3s, forMs: 20s"),
+      1,
+      "fail",
+      6,
+      9_200,
+    ],
+    [
+      withStep(
+        `${DELAY}, latencyMs: 200, jitterMs: 200, forMs: 20s`,
+        "distance: 100mi, failureTimeout: 400ms",
+      ),
+      1,
+      "fail",
+      2,
+      17_500,
+    ],
   ] as const;
   for (const [text, seed, verdict, redundancyLosses, ms] of cases) {
     const run = await verdictOf(text, `--seed ${seed} --max-redundancy 3s`);
@@ -109,7 +124,9 @@ await t.test("0 is the control, and the table shows the latency under the fault"
   };
   for (const [field, step] of Object.entries(steps)) {
     writeFileSync(join(cwd, "mine.yaml"), withStep(`${step}, forMs: 1s`, "distance: 10mi"));
-    const { status, out, err } = await faultline(`run mine.yaml --bed sim --seed 1 --vary ${field}=0,20`);
+    const { status, out, err } = await faultline(
+      `run mine.yaml --bed sim --seed 1 --vary ${field}=0,20`,
+    );
     t.equal(status, 0, err);
     t.match(out, /pass +downtime +p99\n.*\n0ms .* \d\.\d\n20ms .* \d\d\n/);
   }

@@ -86,14 +86,25 @@ function givenUp(requests: readonly Request[], events: readonly Line[]) {
     .filter(({ why, right }) => why === "chosen" && right === "sole")
     .map(({ source, at: to }) => {
       const own = pages.filter((page) => page.source === source && page.at <= to);
-      return { source, to, from: Number(own[own.findLastIndex(({ right }) => right !== "sole") + 1]?.at) };
+      return {
+        source,
+        to,
+        from: Number(own[own.findLastIndex(({ right }) => right !== "sole") + 1]?.at),
+      };
     });
   const isDiscarded = (at: number, site = "s1"): boolean => {
     const route = routes.findLast((one) => one.source === `switch ${site}` && one.at <= at);
-    return sides.some(({ source, from, to }) => source === `host ${route?.host}` && at >= from && at <= to);
+    return sides.some(
+      ({ source, from, to }) => source === `host ${route?.host}` && at >= from && at <= to,
+    );
   };
-  const writes = requests.filter(({ type, f }) => type === "ok" && !["read", "list", "ping"].includes(f));
-  const endsOf = ({ sentAt, endedAt, site }: Request) => [isDiscarded(sentAt, site), isDiscarded(endedAt, site)];
+  const writes = requests.filter(
+    ({ type, f }) => type === "ok" && !["read", "list", "ping"].includes(f),
+  );
+  const endsOf = ({ sentAt, endedAt, site }: Request) => [
+    isDiscarded(sentAt, site),
+    isDiscarded(endedAt, site),
+  ];
   return {
     surely: writes.filter((write) => !endsOf(write).includes(false)),
     perhaps: writes.filter((write) => endsOf(write).includes(true)),

@@ -21,20 +21,47 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
   {
     name: "a later outage replaces a longer one",
     rule: "figures",
-    edits: [{ file: "harness/check/recovery/gaps.ts", find: 'waitOf(gap) > waitOf(best)', replace: '2 * waitOf(gap) > waitOf(best)' }],
-    beyondPlans: { why: "A figure that is too low fails no check", suite: "suites/chaos/quick/oracle/incidents.test.ts" },
+    edits: [
+      {
+        file: "harness/check/recovery/gaps.ts",
+        find: "waitOf(gap) > waitOf(best)",
+        replace: "2 * waitOf(gap) > waitOf(best)",
+      },
+    ],
+    beyondPlans: {
+      why: "A figure that is too low fails no check",
+      suite: "suites/chaos/quick/oracle/incidents.test.ts",
+    },
   },
   {
     name: "only the first loss of redundancy counts",
     rule: "figures",
-    edits: [{ file: "harness/check/recovery/redundancy.ts", find: 'own.reduce(', replace: 'own.slice(0, 1).reduce(' }],
-    beyondPlans: { why: "A figure that is too low fails no check", suite: "suites/chaos/quick/oracle/runs.test.ts" },
+    edits: [
+      {
+        file: "harness/check/recovery/redundancy.ts",
+        find: "own.reduce(",
+        replace: "own.slice(0, 1).reduce(",
+      },
+    ],
+    beyondPlans: {
+      why: "A figure that is too low fails no check",
+      suite: "suites/chaos/quick/oracle/runs.test.ts",
+    },
   },
   {
     name: "a changed value is not a lost write",
     rule: "figures",
-    edits: [{ file: "harness/check/durability/read-back.ts", find: 'found === write.value', replace: 'found !== null' }],
-    beyondPlans: { why: "A figure that is too low fails no check", suite: "suites/chaos/quick/oracle/runs.test.ts" },
+    edits: [
+      {
+        file: "harness/check/durability/read-back.ts",
+        find: "found === write.value",
+        replace: "found !== null",
+      },
+    ],
+    beyondPlans: {
+      why: "A figure that is too low fails no check",
+      suite: "suites/chaos/quick/oracle/runs.test.ts",
+    },
   },
   {
     name: "errors of a driver without isRefusal are recorded as definite failures",
