@@ -40,7 +40,7 @@ export interface FaultInstant {
   /** Immediately before the injecting call. */
   readonly at: Micros;
   /** Tells apart equal faults of one instant. */
-  readonly step?: unknown;
+  readonly stepNumber?: number;
 }
 
 /** Injected faults in the order of their instants. */
@@ -53,7 +53,7 @@ export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
       fault: textField(event, "fault"),
       target: textField(event, "target"),
       at: numberField(event, "atInjectUs"),
-      ...("step" in event && { step: event.step }),
+      ...(typeof event["step"] === "number" && { stepNumber: event["step"] }),
     }))
     .sort((left, right) => left.at - right.at);
 }
@@ -65,7 +65,7 @@ export function isAnnouncement({ source, what, state }: RunEvent): boolean {
 
 /** When the fault was healed; infinity if it never was. */
 export function healedAt(
-  { fault, target, at, step }: FaultInstant,
+  { fault, target, at, stepNumber }: FaultInstant,
   events: readonly RunEvent[],
 ): Micros {
   const healed = events.find(
@@ -73,7 +73,7 @@ export function healedAt(
       event.what === "fault" &&
       event.state === "healed" &&
       event.atInjectUs === at &&
-      (step === undefined || (event.step ?? step) === step) &&
+      (stepNumber === undefined || (event.step ?? stepNumber) === stepNumber) &&
       event.fault === fault &&
       event.target === target,
   );

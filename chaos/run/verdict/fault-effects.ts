@@ -11,7 +11,7 @@ const LINK_CUTS = ["refuse-link", "blackhole-link", "jam-link"];
 export function effectOf(fault: FaultInstant, evidence: Evidence): FaultEffect {
   const { plan, events, watchedTo } = evidence;
   const { at } = fault;
-  const step = plan.steps[Number(fault.step) - 1];
+  const step = plan.steps[(fault.stepNumber ?? 0) - 1];
   const spec = step !== undefined && isFaultStep(step) ? step : undefined;
   if (spec !== undefined && onlySlows(spec)) return { failures: [], isRecurring: true };
   const failoverUs = 1_000 * failoverMsOf(plan.topology);

@@ -40,6 +40,11 @@ export function splitSides(
   const served = operations.map((operation) => {
     return { operation, host: lineageOf(hostOf(operation), operation, split) };
   });
+  const missing = new Set(
+    checkWrites(operations).flatMap(({ operation, outcome }) =>
+      outcome.kind === "lost" ? operation : [],
+    ),
+  );
   const sideOf = (own: SolePeriod, other: SolePeriod): SplitSide => {
     const view = served.flatMap(({ operation, host }): readonly Operation[] => {
       if (isCommon(operation, split.from) || host === own.host) return [operation];
@@ -47,7 +52,10 @@ export function splitSides(
       return isForeign || !isChange(operation) ? [] : [{ ...operation, end: { kind: "info" } }];
     });
     const acknowledged = served.flatMap(({ operation, host }) => {
-      const isOwn = host === own.host && operation.invokedAt > split.from;
+      // A write in flight at the split may be on both sides. Its read-back shows if it was not.
+      const isDiscarded =
+        own.isGivenUp && !isCommon(operation, split.from) && missing.has(operation);
+      const isOwn = host === own.host && (operation.invokedAt > split.from || isDiscarded);
       return isOwn && operation.end.kind === "ok" && isChange(operation) ? [operation] : [];
     });
     const { host, isGivenUp } = own;

@@ -1,8 +1,7 @@
-/** The figures of a run agree with the oracle, on generated histories and in a suite. */
+/** The figures of a run agree with the oracle, on generated histories. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import t from "tap";
-import { startCluster } from "../../../../chaos/index.ts";
 import { durabilityOf } from "../../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../../harness/check/durability/read-back.ts";
 import { operationsOf } from "../../../../harness/check/operations.ts";
@@ -10,7 +9,7 @@ import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { APPLICATIONS, endOf, FAULT_AT_MS, replyTo } from "../../../support/oracle/applications.ts";
 import { downtime, lostWrites, timeToRedundancy } from "../../../support/oracle/figures.ts";
-import { disagreementsIn, requestsIn } from "../../../support/oracle/stored-run.ts";
+import { requestsIn } from "../../../support/oracle/stored-run.ts";
 import { sized } from "../../../support/size.ts";
 
 const DRAWS = { seed: 1, numRuns: sized({ small: 40, full: 1_000 }) };
@@ -131,32 +130,4 @@ await t.test("lost writes, whether missing or changed", async (t) => {
     assert.equal(lost.acknowledged, lostWrites(requestsIn(lines)));
   });
   t.doesNotThrow(() => fc.assert(property, DRAWS));
-});
-
-await t.test("a suite with a flapping link", async (t) => {
-  const flaps = fc.record({
-    level: fc.constantFrom(2, 3),
-    cut: fc.constantFrom("refuse", "blackhole"),
-    downMs: fc.integer({ min: 300, max: 600 }),
-  });
-  const out = t.testdir();
-  for (const { level, ...flap } of fc.sample(flaps, {
-    seed: 1,
-    numRuns: sized({ small: 1, full: 8 }),
-  })) {
-    await using cluster = await startCluster({ bed: "sim", seed: flap.downMs, level, out });
-    await cluster.load("probe");
-    await cluster.inject({
-      fault: "flap-link",
-      on: "standby",
-      channels: ["alink"],
-      ...flap,
-      upMs: 1_800,
-      forMs: 3_000,
-    });
-    await cluster.run(3_000);
-    const { folder, recovery } = await cluster.finish("redundant");
-    t.same(disagreementsIn(folder, { failoverUs: 400_000, services: [] }), []);
-    t.ok(Number(recovery[0]?.redundancyLosses) >= 2);
-  }
 });

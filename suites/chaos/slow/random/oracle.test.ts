@@ -1,6 +1,8 @@
-/** The figures of random network plans agree with the oracle. `ORACLE_SEEDS=1..300` checks more. */
+/** Random network plans and a suite agree with the oracle. `ORACLE_SEEDS=1..300` checks more. */
 import { rmSync } from "node:fs";
+import fc from "fast-check";
 import t from "tap";
+import { startCluster } from "../../../../chaos/index.ts";
 import { planSwarm } from "../../../../chaos/random/draw-plan.ts";
 import { bedStarter } from "../../../../chaos/run/beds.ts";
 import { runScenario } from "../../../../chaos/run/run.ts";
@@ -8,7 +10,8 @@ import { failoverMsOf, systemOf } from "../../../../harness/systems/registry.ts"
 import { disagreementsIn } from "../../../support/oracle/stored-run.ts";
 import { sized } from "../../../support/size.ts";
 
-const seeds = process.env["ORACLE_SEEDS"] ?? sized({ small: "1..2", full: "1..30" });
+// At Level 3, seed 50 gives up writes that were in flight when its split brain began.
+const seeds = process.env["ORACLE_SEEDS"] ?? sized({ small: "50..50", full: "1..50" });
 const [first = 1, last = first] = seeds.split("..").map(Number);
 const runRoot = t.testdir();
 
@@ -31,3 +34,31 @@ for (const level of [2, 3] as const) {
     rmSync(folder, { recursive: true });
   }
 }
+
+await t.test("a suite with a flapping link", async (t) => {
+  const flaps = fc.record({
+    level: fc.constantFrom(2, 3),
+    cut: fc.constantFrom("refuse", "blackhole"),
+    downMs: fc.integer({ min: 300, max: 600 }),
+  });
+  const out = t.testdir();
+  for (const { level, ...flap } of fc.sample(flaps, {
+    seed: 1,
+    numRuns: sized({ small: 1, full: 8 }),
+  })) {
+    await using cluster = await startCluster({ bed: "sim", seed: flap.downMs, level, out });
+    await cluster.load("probe");
+    await cluster.inject({
+      fault: "flap-link",
+      on: "standby",
+      channels: ["alink"],
+      ...flap,
+      upMs: 1_800,
+      forMs: 3_000,
+    });
+    await cluster.run(3_000);
+    const { folder, recovery } = await cluster.finish("redundant");
+    t.same(disagreementsIn(folder, { failoverUs: 400_000, services: [] }), []);
+    t.ok(Number(recovery[0]?.redundancyLosses) >= 2);
+  }
+});
