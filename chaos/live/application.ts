@@ -42,7 +42,7 @@ export function liveApplicationOf(
   // The requests use its address and its tunnel, and never the guest's client.
   const target = guestEndpoint(address, guest.client ?? KV_CLIENT, () => undefined);
   const endpoint = requests.open({ clock: rig.clientClock, target }).endpoint(target);
-  return { site, dial: () => endpoint.dial({ timeoutMs: WRITE_TIMEOUT_MS }) };
+  return { site, dial: () => endpoint.dial({ timeoutMs: WRITE_TIMEOUT_MS, keepAlive: false }) };
 }
 
 /** The application's row in `status`, and its card in the console. */

@@ -66,6 +66,8 @@ export interface DialOptions {
   readonly client?: number;
   /** It performs the final reads, for which a client may have a stronger `readBack`. */
   readonly isReadBack?: boolean;
+  /** False closes each HTTP connection after its reply. An idle one blocks a server without threads. */
+  readonly keepAlive?: boolean;
   /** Replaces the system's own client. */
   readonly driver?: SessionDriver<Address>;
 }

@@ -191,6 +191,9 @@ export function probeClientOf(
   const setting = { clock: rig.clientClock, target: from("a") };
   const file = traitsOf(url).requests?.open(setting);
   const dial = (site: SiteName): SystemSession =>
-    (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial(patience);
+    (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial({
+      ...patience,
+      keepAlive: false,
+    });
   return { noun: "request", dial, ...pace };
 }

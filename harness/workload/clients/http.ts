@@ -40,10 +40,12 @@ export type HttpFailure = Exclude<Ending, { kind: "ok" }>;
 export class HttpSender {
   readonly #cluster: Endpoint;
   readonly #timeoutMs: number;
+  readonly #keepAlive: boolean;
   readonly #agents = new Map<string, http.Agent>();
   #isClosed = false;
 
-  constructor(cluster: Endpoint, timeoutMs: number) {
+  constructor(cluster: Endpoint, timeoutMs: number, keepAlive = true) {
+    this.#keepAlive = keepAlive;
     this.#cluster = cluster;
     this.#timeoutMs = timeoutMs;
   }
@@ -91,7 +93,10 @@ export class HttpSender {
     if (known !== undefined) return known;
     const isSecure = protocol === "https:";
     const { tunnel } = this.#cluster;
-    const agent = new (isSecure ? https : http).Agent({ keepAlive: true, noDelay: true });
+    const agent = new (isSecure ? https : http).Agent({
+      keepAlive: this.#keepAlive,
+      noDelay: true,
+    });
     if (tunnel !== undefined) {
       agent.createConnection = ({ host, port, servername }: https.RequestOptions) => {
         const socket = tunnel({ address: String(host), port: Number(port) });
@@ -128,8 +133,8 @@ export function requestEndpoint(
   return {
     operations: ["ping"],
     pace: { connections: 1, window: 1, retryMs: 50 },
-    dial({ opened, timeoutMs = TIMEOUT_MS } = {}): SystemSession {
-      const via = new HttpSender(cluster, timeoutMs);
+    dial({ opened, timeoutMs = TIMEOUT_MS, keepAlive } = {}): SystemSession {
+      const via = new HttpSender(cluster, timeoutMs, keepAlive);
       const pending = new Set<(ending: Ending) => void>();
       queueMicrotask(() => opened?.());
       return {

@@ -12,6 +12,8 @@ import { hangUp } from "./conversation.ts";
 export const IMAGE_REFUSAL_MS = 250;
 /** A failure ends all connections in one step, and their ends arrive within this time. */
 const SAME_FAILURE_MS = 20;
+/** The longest that a witness may keep a guest from its next connection. */
+const WITNESS_AHEAD_MS = 250;
 
 /** `refused`: the connection ended before the FIN, or was never made. */
 type Ending = "answered" | "refused" | "reset";
@@ -20,38 +22,78 @@ type Ending = "answered" | "refused" | "reset";
  * Returns a ping, which rejects unless the guest answers.
  *
  * Some programs, such as RabbitMQ, answer the FIN with a reset. A switch without a host and a closed
- * port send resets too, but to every connection. A reset is therefore the guest's answer if an older
+ * port send resets too, but to every connection. A reset is therefore the guest's answer if another
  * connection, the witness, stays open.
+ *
+ * An older witness proves most, since a failure reaches it first. But it blocks a guest that serves
+ * one connection at a time, so it goes second once a ping has waited behind it.
  */
 export function emptyConnectionPing(definition: PingDefinition, dial: Dial): () => Promise<void> {
   let answersByReset = false;
+  let mayBeSerial = false;
+  const leave = (): Promise<Ending> => connectAndLeave(definition, dial());
+  const leaveWithWitness = async (): Promise<Ending> => {
+    const ending = mayBeSerial ? null : await leaveBehindWitness(definition, dial);
+    mayBeSerial = ending === null;
+    return ending ?? leaveBeforeWitness(definition, dial);
+  };
   return async () => {
-    let ending = answersByReset ? "reset" : await connectAndLeave(definition, dial());
-    if (ending === "reset") {
-      const witness = dial();
-      try {
-        ending = await leaveBeside(witness, () => connectAndLeave(definition, dial()));
-      } finally {
-        hangUp(witness);
-      }
-      answersByReset = ending === "reset";
-    }
+    let ending = answersByReset ? "reset" : await leave();
+    // A failover resets one ping of any guest, and the next needs no witness.
+    if (ending === "reset" && !answersByReset) ending = await leave();
+    if (ending === "reset") ending = await leaveWithWitness();
+    answersByReset = ending === "reset";
     if (ending === "refused") throw new Error("the guest has refused the connection");
   };
 }
 
-/** `reset` only if the witness has outlived it. */
-async function leaveBeside(witness: Duplex, leave: () => Promise<Ending>): Promise<Ending> {
-  const ended = new Promise<Ending>((resolve) => {
-    for (const event of ["error", "end", "close"]) witness.on(event, () => resolve("refused"));
+/** Null if the ping has waited for too long. */
+function leaveBehindWitness(definition: PingDefinition, dial: Dial): Promise<Ending | null> {
+  const withinMs = WITNESS_AHEAD_MS + (definition.imageBytes === undefined ? 0 : IMAGE_REFUSAL_MS);
+  return leaveBeside(dial(), () =>
+    Promise.race([connectAndLeave(definition, dial()), pause(withinMs, null, { ref: false })]),
+  );
+}
+
+async function leaveBeforeWitness(definition: PingDefinition, dial: Dial): Promise<Ending> {
+  const stream = dial();
+  const ended = endOf(stream);
+  try {
+    if ((await Promise.race([ended, untilEstablished(stream)])) === "refused") return "refused";
+    return await leaveBeside(dial(), async () =>
+      stream.destroyed ? "refused" : connectAndLeave(definition, stream),
+    );
+  } finally {
+    hangUp(stream);
+  }
+}
+
+/** `reset` only if the witness has outlived it. Closes the witness. */
+async function leaveBeside<Result extends Ending | null>(
+  witness: Duplex,
+  leave: () => Promise<Result>,
+): Promise<Result | "refused"> {
+  const ended = endOf(witness.resume());
+  try {
+    if ((await Promise.race([ended, untilEstablished(witness)])) === "refused") return "refused";
+    const ending = await leave();
+    if (ending !== "reset") return ending;
+    // After a stall of this process a timer fires before pending input is read, so it takes two.
+    const outlived = pause(SAME_FAILURE_MS).then(() => pause(1, ending));
+    return await Promise.race([ended, outlived]);
+  } finally {
+    hangUp(witness);
+  }
+}
+
+function endOf(stream: Duplex): Promise<"refused"> {
+  return new Promise((resolve) => {
+    for (const event of ["error", "end", "close"]) stream.on(event, () => resolve("refused"));
   });
-  const established = new Promise<void>((resolve) => witness.resume().write("", () => resolve()));
-  if ((await Promise.race([ended, established])) === "refused") return "refused";
-  const ending = await leave();
-  if (ending !== "reset") return ending;
-  // After a stall of this process a timer fires before pending input is read, so it takes two.
-  const outlived = pause(SAME_FAILURE_MS).then(() => pause(1, ending));
-  return Promise.race([ended, outlived]);
+}
+
+function untilEstablished(stream: Duplex): Promise<void> {
+  return new Promise((resolve) => stream.write("", () => resolve()));
 }
 
 function connectAndLeave({ imageBytes }: PingDefinition, stream: Duplex): Promise<Ending> {

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import t, { type Test } from "tap";
+import { within } from "../../../harness/bed/process/deadline.ts";
+import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import type { Dial, PingDefinition } from "../../../node/native/ping/contract.ts";
 import { openPing } from "../../../node/native/ping/ping.ts";
 
@@ -44,6 +46,41 @@ await t.test("a failure that resets every connection is no reply", async (t) => 
     });
   });
   await t.rejects(openPing(BARE, dial));
+});
+
+for (const ending of ["end", "resetAndDestroy"] as const) {
+  await t.test(`a server for one connection at a time stays free: ${ending}`, async (t) => {
+    let resetsLeft = 0;
+    let turn: Promise<unknown> = Promise.resolve();
+    const dial = await serve(t, (socket) => {
+      const closed = new Promise((resolve) => socket.on("close", resolve));
+      const left = new Promise((resolve) => socket.resume().on("end", resolve));
+      const how = resetsLeft > 0 ? "resetAndDestroy" : ending;
+      resetsLeft -= 1;
+      turn = turn.then(() => Promise.race([closed, left.then(() => socket[how]())]));
+    });
+    // A failover resets the first pings.
+    for (const resets of [0, 1, 2]) {
+      resetsLeft = resets;
+      const pinged = openPing(BARE, dial)
+        .then((session) => session.ping())
+        .then(() => turn);
+      await t.resolves(within(pinged, 20_000, () => new Error("the ping blocks the server")));
+    }
+  });
+}
+
+await t.test("a watching client leaves no HTTP connection open", async (t) => {
+  const closings: Promise<unknown>[] = [];
+  const dial = await serve(t, (socket) => {
+    closings.push(once(socket, "end"));
+    socket.on("data", () => socket.write("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
+  });
+  const get = { method: "GET", body: "", status: 200 };
+  const endpoint = httpEndpoint(new URL("http://localhost/"), get, { tunnel: dial } as never);
+  const session = endpoint.dial({ keepAlive: false, timeoutMs: 20_000 });
+  t.has(await new Promise((done) => session.invoke("ping", [], done)), { kind: "ok" });
+  await t.resolves(within(Promise.all(closings), 20_000, () => new Error("it is still open")));
 });
 
 await t.test("Redis with a password is ready only once it has loaded its data", async (t) => {
