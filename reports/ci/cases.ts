@@ -46,13 +46,16 @@ export function casesOf(results: Results): readonly TestCase[] {
 export function batchCases({ baseline, problems, shard }: Results): readonly TestCase[] {
   // A shard may hold only new scenarios, but a whole batch must have something to compare. A
   // repair or an edit is a result of the comparison too, and a suite need not start a cluster.
+  const { changes = [], repaired } = baseline ?? {};
+  const isExplained =
+    (repaired !== undefined || changes.some(({ isEdited }) => isEdited)) &&
+    !changes.some(({ hasOtherSubject }) => hasOtherSubject);
   const isEmptyComparison =
     shard === null &&
     baseline?.compared.length === 0 &&
     baseline.missing === undefined &&
-    baseline.repaired === undefined &&
     baseline.unmatched.length > 0 &&
-    !baseline.changes?.some(({ isEdited }) => isEdited);
+    !isExplained;
   return [
     ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }): TestCase => {
       return { group: scenario, name: "regression", status: verdict, why: [why] };

@@ -1,4 +1,5 @@
 /** The table and the notes that compare a command's results with its baseline, for every format. */
+
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { figuresOf } from "../model/figures.ts";
 import { formatMs, formatRedundancy, revisionText, whole } from "../model/format.ts";
@@ -6,6 +7,7 @@ import { groupBy, known, sum } from "../model/lists.ts";
 import { labelOf } from "../model/series.ts";
 import { medianOf, type TrackedFigures, type TrackedName } from "../model/tracked.ts";
 import { casesOf } from "./cases.ts";
+import { processorNotes } from "./processors.ts";
 import type { Change, RunSummary } from "./summary.ts";
 
 type Rows = readonly (readonly string[])[];
@@ -80,7 +82,8 @@ function overloadNotes(changes: readonly Change[]): readonly string[] {
   return [`The baseline was overloaded, which can hide an increase in: ${names.join(", ")}.`];
 }
 
-export function baselineNotes({ baseline, project }: RunSummary): readonly string[] {
+export function baselineNotes(summary: RunSummary): readonly string[] {
+  const { baseline, project } = summary;
   if (baseline === null) return [];
   const { compared, unmatched, regressions, changes = [], repaired, missing } = baseline;
   if (missing !== undefined)
@@ -94,6 +97,7 @@ export function baselineNotes({ baseline, project }: RunSummary): readonly strin
     `${compared.length} compared, ${regressions.length} slower. Medians of the seeds; diverged is the peak in blocks.`,
     ...(repaired === undefined ? [] : [`Repaired since the baseline: ${repaired.join(", ")}.`]),
     ...overloadNotes(changes),
+    ...processorNotes(summary),
     ...[...groupBy(unmatched, reasonOf)].map(
       ([why, names]) => `Not compared: ${names.join(", ")}; ${why}.`,
     ),

@@ -19,6 +19,8 @@ export interface RunEntry extends NamedRun {
   /** In a summary file: the run folder, relative to that file's folder. */
   readonly relativeRecord?: string;
   readonly tookMs: number;
+  /** The processor's model. Absent in summaries of earlier releases. */
+  readonly cpu?: string;
   /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
   readonly activeSite?: string;
   /** The tap test that started the cluster. */
@@ -73,8 +75,10 @@ export interface Change {
   readonly repeats?: readonly (readonly TrackedFigures[])[];
   /** Why the two say nothing about a regression. */
   readonly notCompared?: string;
-  /** It was not compared because the scenario was edited or added, which no new run can change. */
+  /** It was not compared because the scenario was edited or renamed, which no new run can change. */
   readonly isEdited?: boolean;
+  /** The baseline ran it with another bed, guest, system or accelerator. */
+  readonly hasOtherSubject?: boolean;
   /** A run of the baseline warned that its times may be too high. */
   readonly wasOverloaded?: boolean;
 }
@@ -85,6 +89,8 @@ export interface Comparison {
   /** The user's. Earlier releases have neither this nor `changes`. */
   readonly project?: Revision;
   readonly changes?: readonly Change[];
+  /** The processors of the baseline's real runs, if it recorded them. */
+  readonly processors?: readonly string[];
   /** The folder that held no summary, if there was no baseline. */
   readonly missing?: string;
   readonly compared: readonly string[];

@@ -7,6 +7,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
 import { ASSERTIONS_CHECK } from "../../../harness/record/suite-replay.ts";
 import { isTrouble } from "../../../reports/ci/cases.ts";
+import { processorsIn } from "../../../reports/ci/processors.ts";
 import type {
   Change,
   Comparison,
@@ -22,6 +23,7 @@ import { type TrackedFigures, trackedOf } from "../../../reports/model/tracked.t
 import {
   type Candidate,
   hasPassed,
+  isSameSubject,
   isSameTest,
   pairerOf,
   pairKey,
@@ -58,7 +60,9 @@ export async function compareWithBaseline(
     const alike = pairs.filter((pair): pair is Pair => whyUnlike(pair) === null);
     (alike.length > 0 ? compared : unmatched).push(scenario);
     const hadTrouble = pairs.some(({ now, old }) =>
-      old === undefined ? failedFiles.has(now.test?.file ?? "") : !hasPassed(old),
+      old === undefined
+        ? failedFiles.has(now.test?.file ?? "")
+        : !hasPassed(old) && isSameSubject(old, now),
     );
     if (hadTrouble && all.every(hasPassed)) repaired.push(scenario);
     const { regression, repeats } = await confirmedIncreases(alike, rerun);
@@ -70,19 +74,35 @@ export async function compareWithBaseline(
   const { commit, project, missing } = baseline;
   const found = { compared, unmatched, regressions, ...(repaired.length > 0 && { repaired }) };
   if (missing !== undefined) return { commit, missing, ...found };
-  return { commit, ...(project && { project }), ...found, changes };
+  const processors = processorsIn(baseline.runs);
+  return {
+    commit,
+    ...(project && { project }),
+    ...(processors.length > 0 && { processors }),
+    ...found,
+    changes,
+  };
 }
 
 /**
- * Whether a run lacks a pair because its scenario or test was edited or added. Another bed or seed
- * means instead that the baseline is the wrong one, or that it needs to be run again.
+ * Whether a run lacks a pair because its scenario or test was edited or renamed. Another bed, guest,
+ * system, accelerator or seed means instead that the baseline is the wrong one, or that it needs to
+ * be run again.
  */
 function wasEdited({ now, old }: Candidate, { runs, tests = [] }: Baseline): boolean {
-  const isOnSameBed = ({ verdict }: RunEntry): boolean => verdict.bed === now.verdict.bed;
-  if (old !== undefined) return isOnSameBed(old);
-  if (now.test !== undefined) return tests.some(({ status }) => status === "pass");
+  const hasSameSubject = (run: RunEntry): boolean => isSameSubject(run, now);
+  if (old !== undefined) return hasSameSubject(old);
+  if (now.test !== undefined) {
+    const isRelated = runs.length === 0 || runs.some(hasSameSubject);
+    return isRelated && tests.some(({ status }) => status === "pass");
+  }
   const hasOtherSeed = runs.some((run) => labelOf(run) === labelOf(now));
-  return !hasOtherSeed && runs.some((run) => hasPassed(run) && isOnSameBed(run));
+  const steps = now.verdict.conditions?.["steps"];
+  const hasSameSteps = ({ verdict }: RunEntry): boolean =>
+    steps !== undefined && verdict.conditions?.["steps"] === steps;
+  return (
+    !hasOtherSeed && runs.some((run) => hasPassed(run) && hasSameSubject(run) && hasSameSteps(run))
+  );
 }
 
 function changeOf(
@@ -95,6 +115,9 @@ function changeOf(
   const repeats = rounds.map((round) => round.map(({ now }) => shown(now)));
   const before = pairs.flatMap(({ old }) => (old === undefined ? [] : shown(old)));
   const after = pairs.map(({ now }) => shown(now));
+  const hasOtherSubject = pairs.some(
+    ({ now, old }) => old !== undefined && !isSameSubject(old, now),
+  );
   const wasOverloaded = pairs.some(({ old }) => old?.verdict.overload !== undefined);
   return {
     scenario,
@@ -102,6 +125,7 @@ function changeOf(
     after,
     ...(repeats.length > 0 && { repeats }),
     ...(notCompared !== undefined && { notCompared }),
+    ...(hasOtherSubject && { hasOtherSubject }),
     ...(wasOverloaded && { wasOverloaded }),
   };
 }

@@ -1,10 +1,16 @@
 /** Finds each run's counterpart in a baseline, and says whether the two may be compared. */
 import { isDeepStrictEqual } from "node:util";
 import { usesServices } from "../../../harness/record/beds.ts";
+import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
-import { differencesBetween, labelOf, seriesOf } from "../../../reports/model/series.ts";
+import {
+  differencesBetween,
+  labelOf,
+  type SeriesId,
+  seriesOf,
+} from "../../../reports/model/series.ts";
 
 export interface Candidate {
   readonly now: RunEntry;
@@ -85,6 +91,23 @@ function differencesOf(old: RunEntry, now: RunEntry): readonly string[] {
   const to = now.test?.steps?.digest;
   const hasOtherSteps = from !== undefined && to !== undefined && from !== to;
   return hasOtherSteps ? [...differences, `steps #${from} → #${to}`] : differences;
+}
+
+/** These conditions say what was tested. The others say how, which an edit of a scenario changes. */
+const SUBJECT = ["system", "guest", "accelerator"];
+
+/** Whether both runs tested the same thing, on the same bed. */
+export function isSameSubject(old: RunEntry, now: RunEntry): boolean {
+  const subjectOf = ({ verdict }: RunEntry): SeriesId => {
+    const { scenario, bed, system, conditions } = verdict;
+    // Earlier releases recorded no conditions, and a stack is named after its folder.
+    const hasConditions = old.verdict.conditions && now.verdict.conditions;
+    const isNamed = !hasConditions && !usesServices(bed) && protectionLevelOf(verdict) === null;
+    const setting = isNamed ? `bed ${bed}, ${system?.name}` : `bed ${bed}`;
+    const own = Object.entries(conditions ?? {}).filter(([name]) => SUBJECT.includes(name));
+    return { scenario, setting, ...(conditions && { conditions: Object.fromEntries(own) }) };
+  };
+  return differencesBetween(subjectOf(old), subjectOf(now)).length === 0;
 }
 
 /** Null if the two runs may be compared. */

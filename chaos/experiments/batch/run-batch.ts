@@ -14,6 +14,7 @@ import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import { drain, type Jobs, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
+import { processorOf } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
 export interface BatchOptions {
@@ -118,6 +119,7 @@ export function entryOf(
     title,
     record: outcome.folder,
     tookMs: Math.round(performance.now() - began),
+    ...processorOf(outcome.folder),
     ...(linkDelayMs > 0 && outcome.verdict.level > 1 ? { activeSite: preferred } : {}),
     verdict: outcome.verdict,
   };

@@ -116,13 +116,26 @@ function badSummary(path: string, why: string): UsageError {
   );
 }
 
+/** From the record, since a worker or a container may have run it on another machine. */
+export function processorOf(record: string): Pick<RunEntry, "cpu"> {
+  const file = join(record, RUN_FILES.environment);
+  const cpu = record !== "" && existsSync(file) ? readDocument(file)["cpu"] : undefined;
+  return typeof cpu === "string" ? { cpu } : {};
+}
+
 /** Reads a run that this program just recorded. Null if the run ended without a verdict. */
 export function storedEntry(record: string): RunEntry | null {
   try {
     const stored: unknown = readDocument(join(record, RUN_FILES.verdict));
     const verdict = stored as VerdictDocument;
     const { tookMs = 0 } = readDocument(join(record, RUN_FILES.environment));
-    return { title: verdict.scenario, record, tookMs: Number(tookMs), verdict };
+    return {
+      title: verdict.scenario,
+      record,
+      tookMs: Number(tookMs),
+      ...processorOf(record),
+      verdict,
+    };
   } catch (error: unknown) {
     if (error instanceof HarnessError) return null;
     throw error;

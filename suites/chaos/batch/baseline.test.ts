@@ -4,6 +4,7 @@
  */
 
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { cpus } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import {
@@ -292,4 +293,61 @@ await t.test("an edit of the only scenario passes, and a wrong baseline does not
     t.equal(await verdictOf(edit), "pass", JSON.stringify(edit));
   for (const wrong of [{ seed: 2 }, { bed: "sim" }, { scenario: "a/c", bed: "sim" }])
     t.equal(await verdictOf(wrong), "unknown", JSON.stringify(wrong));
+});
+
+await t.test("a baseline of another guest, system or accelerator is no pass", async (t) => {
+  const verdictAfter = async (changes: Partial<VerdictDocument>) => {
+    const runs = [entry(9_000, { conditions: { steps: "#1" } })];
+    const baseline = await compareWithBaseline(runs, {
+      commit: "old",
+      runs: [entry(200, changes)],
+    });
+    return summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict;
+  };
+  for (const more of [{}, { scenario: "a/c" }, { verdict: "fail" }, { level: 3 }] as const) {
+    for (const name of ["guest", "system", "accelerator"])
+      t.equal(
+        await verdictAfter({ conditions: { steps: "#1", [name]: "other" }, ...more }),
+        "unknown",
+        name,
+      );
+    t.equal(
+      await verdictAfter({ conditions: { steps: "#1", failureTimeout: "450" }, ...more }),
+      "pass",
+    );
+  }
+  t.equal(
+    await verdictAfter({ scenario: "a/c", conditions: { steps: "#2" } }),
+    "unknown",
+    "only other scenarios",
+  );
+  const batchOf = (steps: string, guest: string) => [
+    entry(200, { conditions: { steps } }),
+    entry(200, { scenario: "a/c", conditions: { guest } }),
+  ];
+  const runs = batchOf("#2", "redis");
+  const baseline = await compareWithBaseline(runs, {
+    commit: "old",
+    runs: batchOf("#1", "sqlite"),
+  });
+  const { verdict } = summarizeResults({ command: "run", commit: "new", runs, baseline });
+  t.equal(verdict, "unknown", "one edit does not excuse another guest");
+});
+
+await t.test("a summary stores the processor, and the notes show a change of it", async (t) => {
+  const cwd = t.testdir();
+  await commandHere(cwd, ..."run smoke/crash-level3 --bed sim --seed 1 --out last".split(" "));
+  t.equal(readBaseline("last", cwd).runs[0]?.cpu, cpus()[0]?.model ?? "unknown");
+  const notesAfter = async (old: Pick<RunEntry, "cpu">) => {
+    const runs = [{ ...entry(220), cpu: "Xeon" }];
+    const baseline = await compareWithBaseline(runs, {
+      commit: "old",
+      runs: [{ ...entry(220), ...old }],
+    });
+    return baselineNotes(
+      summarizeResults({ command: "run", commit: "new", runs, baseline }),
+    ).join();
+  };
+  t.match(await notesAfter({ cpu: "EPYC" }), /1 compared.*processor changed.*EPYC → Xeon/);
+  for (const same of [{ cpu: "Xeon" }, {}]) t.notMatch(await notesAfter(same), /processor/);
 });
