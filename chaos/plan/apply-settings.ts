@@ -39,7 +39,8 @@ export function applyGates(given: Plan, settings: RunSettings): Plan {
       hint: "Leave it out: the copies of other systems are compared only at the end of a run.",
     });
   }
-  const plan = { ...given, deadlineMs: settings.deadline ?? given.deadlineMs };
+  const { deadline: deadlineMs } = settings;
+  const plan = deadlineMs === undefined ? given : { ...given, deadlineMs, isDeadlineGiven: true };
   const gates = fieldsOf(settings, "gate");
   return Object.keys(gates).length === 0 ? plan : { ...plan, gates: { ...plan.gates, ...gates } };
 }

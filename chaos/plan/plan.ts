@@ -116,6 +116,8 @@ const planSchema = v.strictObject({
   deadlineMs: deadlineSchema,
   /** The user set no deadline, so a restart also gets the time that the first start took. */
   isDeadlineOpen: v.exactOptional(v.boolean()),
+  /** `--deadline` set it, so it includes the start of a guest program. */
+  isDeadlineGiven: v.exactOptional(v.boolean()),
   checks: v.pipe(v.array(wordSchema), v.minLength(1)),
   expect: v.optional(expectationsSchema, {}),
   /** A built-in scenario's downtime limit that does not apply to this guest. */

@@ -14,12 +14,15 @@ import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type MachineWatch, watchMachine } from "../../harness/support/machine.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { isNative } from "../../harness/systems/vm/guests/guest.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { atCurrentRate, describeLoad } from "../plan/rate.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import { examineNodes, recordAudit } from "./compare-disks.ts";
+import { GuestLogs } from "./guest-logs.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { takeBaseline } from "./timeline/baseline.ts";
@@ -60,6 +63,7 @@ export class RunSession {
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
   #workload: Workload | null = null;
+  readonly #guestLogs: GuestLogs | null;
   #faultPhaseEnd: FaultPhaseEnd | null = null;
   #probeKeys: { readonly firstProbeKey?: number } = {};
 
@@ -74,6 +78,8 @@ export class RunSession {
       faults: options.faults ?? faultsOf(plan.topology),
     });
     this.onProgress = onProgress;
+    const hasGuestLogs = rig.real !== undefined && isNative(guestOf(plan.topology));
+    this.#guestLogs = hasGuestLogs ? new GuestLogs(rig, record.folder) : null;
     record.follow(() => rig.events());
   }
 
@@ -142,6 +148,7 @@ export class RunSession {
     const run = { rig, plan, injections, workload: this.#workload, onProgress };
     const hasConverged = hasFaultPhase && (await awaitRecovery(run));
     this.machine?.stop();
+    this.#guestLogs?.report();
     this.#faultPhaseEnd = { hasFaultPhase, hasConverged };
     return this.#faultPhaseEnd;
   }
@@ -192,6 +199,7 @@ export class RunSession {
    */
   async stop(): Promise<void> {
     this.machine?.stop();
+    this.#guestLogs?.stop();
     // A run that ended early may have left links cut on a proxy that outlives it. If healing
     // fails, the teardown reports what is left.
     await this.injections.healAll().catch(() => undefined);

@@ -2,7 +2,7 @@
  * Chooses what a run that did not pass quotes as evidence: the bodies of failed replies, and the
  * last error lines of each log. The record has hidden the secrets in both.
  */
-import { eventsNamed } from "../record/events.ts";
+import { eventsNamed, type FieldsOf } from "../record/events.ts";
 import type {
   Crash,
   HistoryLine,
@@ -14,6 +14,7 @@ import type {
 import { announcedWaitUs, type LogLine } from "./announced-retry.ts";
 import { isErrorLine } from "./error-lines.ts";
 import { faultsOf } from "./events.ts";
+import { commonestFirst } from "./stats.ts";
 
 /** These keep a finding on one screen. The report and the run folder have the rest. */
 const REPLIES_MAX = 2;
@@ -66,6 +67,18 @@ export function crashesIn(events: readonly RunEvent[]): readonly Crash[] {
     const lines = lastDistinct(errors.length > 0 ? errors : log).map(({ text }) => text);
     return { service, count: own.length, status, lines };
   });
+}
+
+/** A log's last line, and its commonest error. Null for an empty log. */
+export function digestOfLog(log: string): Omit<FieldsOf<"guest-log">, "host"> | null {
+  const lines = log.split("\n").filter((line) => line.trim() !== "");
+  if (lines.length === 0) return null;
+  const last = clipped(lines.at(-1) ?? "");
+  const errors = lines.filter(isErrorLine);
+  const [commonest] = commonestFirst(errors.map(gistOf));
+  if (commonest === undefined) return { last };
+  const [gist, count] = commonest;
+  return { last, error: clipped(errors.findLast((line) => gistOf(line) === gist) ?? ""), count };
 }
 
 /** Texts that differ only in numbers, such as times and ids, say the same. */

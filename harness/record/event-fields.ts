@@ -154,6 +154,8 @@ interface HarnessEvents {
   "guest-data": { outside: readonly string[] };
   /** The files that an isolated program wrote outside the volume. */
   "guest-files": { host: string; count: number; latest: readonly string[] };
+  /** At the end of the fault phase: a native guest's last line, and its commonest error since it served. */
+  "guest-log": { host: string; last: string; error?: string; count?: number };
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };

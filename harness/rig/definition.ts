@@ -274,6 +274,8 @@ export type DeviceNeeds = Pick<StartContext, "env" | "diskFaults" | "diskSteps" 
 
 export interface SystemRecord {
   readonly isSimulated?: boolean;
+  /** The load consists of the user's HTTP requests. */
+  readonly hasApplication?: boolean;
   readonly spec: ClusterSpec;
   readonly lines: readonly HistoryLine[];
   readonly operations: readonly Operation[];

@@ -120,7 +120,9 @@ function downtime(
 ): Fact {
   const label = "downtime";
   const silence =
-    silentMs === undefined ? "" : `; no reply in the last ${time(silentMs, resolutionMs)}`;
+    silentMs === undefined
+      ? ""
+      : `; no successful reply in the last ${time(silentMs, resolutionMs)}`;
   if (measuredMs === null) return unknown(label, `no recovery was observed${silence}`);
   const error = `± ${time(resolutionMs ?? 0, 1)}`;
   if (interruptionMs !== null)

@@ -9,6 +9,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-exited",
   "guest-not-started",
   "guest-files",
+  "guest-log",
   "guest-data",
   "guest-disk-wait",
   "guest-progress",

@@ -48,12 +48,18 @@ export function finalReadsUs({ linkDelayMs }: Topology): Micros {
   return 1_000 * (FINAL_READS_MS + FINAL_READS_PER_DELAY_MS * Math.ceil(linkDelayMs));
 }
 
-/** Timeout for each of a plan's waits: its deadline plus the guest's boot time. */
+/**
+ * Timeout for each of a plan's waits: its deadline plus the guest's boot time. `--deadline` replaces
+ * the fixed allowance for a program's start. A VM image has its own setting for that.
+ */
 export function patienceUs({
   deadlineMs,
+  isDeadlineGiven,
   topology,
-}: Pick<Plan, "deadlineMs" | "topology">): Micros {
-  return 1_000 * (deadlineMs + bootMsOf(topology));
+}: Pick<Plan, "deadlineMs" | "isDeadlineGiven" | "topology">): Micros {
+  const { kind } = guestOf(topology);
+  const includesStart = isDeadlineGiven === true && (kind === "program" || kind === "service");
+  return 1_000 * (deadlineMs + (includesStart ? topology.bootDelayMs : bootMsOf(topology)));
 }
 
 /** How long a fault can go undetected at this distance. A healthy state must outlast it. */

@@ -26,6 +26,7 @@ import { ownCallsSchema } from "../../../harness/record/verdict-file.ts";
 import type { Impairment, VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import { impairedByCustom } from "../../faults/custom.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { Places } from "../../faults/target.ts";
@@ -149,6 +150,7 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
     spec: plan.topology,
     operations,
     isSimulated: isSimulated(plan.bed),
+    hasApplication: traitsOf(plan.workload.name).replacesProbe,
     selected: plan.checks,
     clientSites: plan.workload.spec.sites,
     isSplitExpected: isSplitExpected(plan),

@@ -21,6 +21,7 @@ import { starvationIn } from "./disturbances.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { excused } from "./excuses.ts";
 import { factsOf, type Judged } from "./facts.ts";
+import { withLateGuest } from "./late-guest.ts";
 import { allowForLostNode } from "./lost-node.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
 import { allowForStop } from "./stopped.ts";
@@ -55,6 +56,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     checks.push(
       ...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks }))
         .map((check) => allowForLostNode(check, facts.events))
+        .map((check) => withLateGuest(check, checks, facts))
         .map((check) => excused(check, concernOf(check), facts)),
     );
   const gates = gatesOf(facts, checks);

@@ -10,6 +10,7 @@ import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
+import { patienceUs } from "../timeline/spans.ts";
 import type { MissedStep } from "../timeline/timeline.ts";
 import { isRequired } from "../timeline/waits.ts";
 import type { Evidence } from "./evidence.ts";
@@ -96,7 +97,8 @@ export function checkConvergence(evidence: Evidence): CheckResult {
       "the system did not recover from overlapping faults, which it does not promise to survive. In the adapter, `tolerates: { overlap: true }` makes this a failure, and `false` leaves such faults out";
     return { name, verdict: "unknown", why };
   }
-  const { converge, deadlineMs, budget } = plan;
+  const { converge, budget } = plan;
+  const deadlineMs = patienceUs(plan) / 1_000;
   const when = missed?.step.when ?? null;
   if (missed !== null && when !== null && isRequired(when) && budget === "inside") {
     const last = injected.at(-1);

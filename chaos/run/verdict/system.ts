@@ -7,6 +7,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withApplication } from "./application.ts";
@@ -41,7 +42,15 @@ export function checkSystem(
   const system = systemOf(spec);
   const guest = guestOf(spec);
   const { name, safetyChecks = [] } = system;
-  const record = { spec, lines, operations, events, isSimulated: isSimulated(bed), disruptionOf };
+  const record = {
+    spec,
+    lines,
+    operations,
+    events,
+    isSimulated: isSimulated(bed),
+    hasApplication: traitsOf(plan.workload.name).replacesProbe,
+    disruptionOf,
+  };
   const ofGuest = isUnfinished ? [] : runGuarded(guest.name, () => guest.check?.(record) ?? []);
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,

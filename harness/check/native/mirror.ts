@@ -9,6 +9,7 @@
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { describeUnreachedGuest } from "../unreached-guest.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
 
@@ -31,6 +32,11 @@ export function checkMirror(
   writes: readonly AcknowledgedWrite[],
 ): GuestTrouble {
   const name = "mirror";
+  const unreached = describeUnreachedGuest(events);
+  if (unreached !== null) {
+    const why = `${unreached}, so the run shows no protection. Check where the application stores its data, and the service after # in --guest`;
+    return { checks: [{ name, verdict: "unknown", why }], warnings: [] };
+  }
   const isLost = ({ outcome }: AcknowledgedWrite): boolean => outcome.kind === "lost";
   const readBack = writes.filter((write) => isLost(write) || write.outcome.kind === "kept");
   const boots = bootsOf(events, readBack);

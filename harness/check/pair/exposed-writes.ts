@@ -11,6 +11,7 @@ import { isEvent } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
 import { partitionPoint } from "../stats.ts";
+import { describeUnreachedGuest } from "../unreached-guest.ts";
 import { areSplit, solePeriods, unbroken } from "./sole-periods.ts";
 import { isChange, type Served, servingHost } from "./split-sides.ts";
 
@@ -40,6 +41,9 @@ export function exposedWrites(
   const { writes, hasUncounted } = acknowledgedIn(history, to);
   if (writes.length === 0) return null;
   const byHost = new Map<string, WritesPoint[]>();
+  // Neither copy holds a write that never reached the guest.
+  if (describeUnreachedGuest(events) !== null)
+    return { byHost, atOneSite: [], peak: 0, hasUncounted: false };
   let total = 0;
   let peak = 0;
   for (const { at, host, change } of changesOf(writes, events)) {

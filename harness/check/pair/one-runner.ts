@@ -16,6 +16,8 @@ import { RECOVERY_HOST } from "../../record/dr.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
+import { describeUnreachedGuest } from "../unreached-guest.ts";
+import { notJudged } from "../verdict.ts";
 import { milliseconds } from "../wording.ts";
 import { grantedRights, type Right } from "./granted-rights.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
@@ -92,6 +94,8 @@ function judge(
       return { name, verdict: "fail", why };
     }
   }
+  // The check `mirror` makes such a run unknown.
+  if (describeUnreachedGuest(events) !== null) return notJudged(name, "the guest had no client");
   if (outputs.length === 0) return { name, verdict: "unknown", why: "no switch saw an output" };
   const looked = `outputs of ${outputs.length} (generation, host) pairs against ${rights.length} standalone grants`;
   return { name, verdict: "pass", why: `${looked}: no host served after its peer took over` };

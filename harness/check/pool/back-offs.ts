@@ -1,10 +1,13 @@
 /**
  * The time for which a pool's host must leave a VM alone after its program did not start there (rule
  * HA11). That time is downtime, but the program causes it, so the pool's own limits leave it out.
+ * So they do with the program's own recovery.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
-import type { PoolPeriod, Span } from "./periods.ts";
+import { faultsOf, healedAt } from "../events.ts";
+import { guestSpansIn } from "../native/guest-time.ts";
+import { hostOf, type PoolPeriod, type Span } from "./periods.ts";
 
 /** @param firstMs the back-off after a host's first failure; it doubles with each further one */
 export function withoutBackOffs(
@@ -19,6 +22,24 @@ export function withoutBackOffs(
     return { from: at, to: at + 1_000 * waitMs };
   });
   return periods.map((period) => ({ ...period, gaps: backOffs.reduce(without, period.gaps) }));
+}
+
+/** A guest on a host with a fault excuses nothing, since another host should restart it. */
+export function withoutGuestTime(
+  periods: readonly PoolPeriod[],
+  {
+    events,
+    hasApplication,
+  }: { readonly events: readonly RunEvent[]; readonly hasApplication?: boolean },
+): readonly PoolPeriod[] {
+  const faults = faultsOf(events);
+  const spans = guestSpansIn(events, { hasApplication }).flatMap((span) =>
+    faults
+      .filter((fault) => hostOf(fault) === span.host)
+      .map((fault) => ({ from: fault.at, to: healedAt(fault, events) }))
+      .reduce(without, [span]),
+  );
+  return periods.map((period) => ({ ...period, gaps: spans.reduce(without, period.gaps) }));
 }
 
 function without(gaps: readonly Span[], cut: Span): readonly Span[] {

@@ -106,7 +106,7 @@ export function bootsIn(events: readonly RunEvent[]): readonly Boot[] {
 }
 
 /** The one host that a fault is aimed at. Null for the storage and for all hosts at once. */
-function hostOf({ target }: FaultInstant): string | null {
+export function hostOf({ target }: FaultInstant): string | null {
   return /^([a-p])(?:>\w+\/\w+| \(.*\))?$/.exec(target)?.[1] ?? null;
 }
 

@@ -58,7 +58,7 @@ export function outside(gap: Gap, pauses: readonly Gap[]): readonly Gap[] {
   for (const pause of pauses) {
     if (!overlaps(pause, gap)) continue;
     if (pause.from > from) pieces.push({ from, to: pause.from });
-    from = Math.min(pause.to, gap.to);
+    from = Math.max(from, Math.min(pause.to, gap.to));
   }
   return [...pieces, { from, to: gap.to }];
 }

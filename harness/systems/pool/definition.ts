@@ -5,7 +5,7 @@
 
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
-import { withoutBackOffs } from "../../check/pool/back-offs.ts";
+import { withoutBackOffs, withoutGuestTime } from "../../check/pool/back-offs.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
 import { checkPoolLiveness, checkRestartBound, poolOutages } from "../../check/pool/liveness.ts";
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
@@ -80,7 +80,7 @@ function check(record: SystemRecord): SystemFindings {
       checkFencing(events),
       // A busy machine delays real processes, so only the looser `liveness` applies to them.
       ...(isSimulated ? [checkRestartBound(required, boundMs)] : []),
-      checkPoolLiveness(required ?? [], 2 * boundMs),
+      checkPoolLiveness(withoutGuestTime(required ?? [], record), 2 * boundMs),
     ],
     unavailableByDesign: poolOutages(periods ?? []),
     figures: {

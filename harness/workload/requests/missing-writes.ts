@@ -67,10 +67,13 @@ export async function searchFor(
 
 function progressReporter({ reader, onProgress }: ReadBack) {
   let reportedAt = Number.NEGATIVE_INFINITY;
-  return (missing: number, leftMs: number): void => {
+  return (missing: number, leftMs: number, unreadable: number): void => {
     if (reader.now() < reportedAt + PROGRESS_EVERY_MS) return;
     reportedAt = reader.now();
-    const writes = missing === 1 ? "1 missing write" : `${missing} missing writes`;
+    const writes = Object.entries({ missing: missing - unreadable, unreadable })
+      .filter(([, count]) => count > 0)
+      .map(([state, count]) => `${count} ${state} ${count === 1 ? "write" : "writes"}`)
+      .join(" and ");
     onProgress(`waiting up to ${Math.ceil(leftMs / 1_000)} s for ${writes} (option drainMs)`);
   };
 }

@@ -114,7 +114,7 @@ export class Search {
   async drain(
     writes: readonly Write[],
     patienceMs: number,
-    onWait?: (missing: number, leftMs: number) => void,
+    onWait?: (missing: number, leftMs: number, unreadable: number) => void,
   ): Promise<void> {
     const reader = this.#reader;
     let deadline = Number.POSITIVE_INFINITY;
@@ -125,7 +125,8 @@ export class Search {
       if (missing === 0 || reader.isClosed() || began >= this.#progressAt + patienceMs) return;
       deadline = Math.min(deadline, reader.now() + DRAINS_MAX * patienceMs);
       if (this.#progressAt > deadline) break;
-      onWait?.(missing, Math.max(0, this.#progressAt + patienceMs - reader.now()));
+      const unreadable = this.#pending(writes).filter(({ id }) => this.errors.has(id)).length;
+      onWait?.(missing, Math.max(0, this.#progressAt + patienceMs - reader.now()), unreadable);
       await reader.pause(pauseMs);
     }
     const late = `writes were still appearing after ${(DRAINS_MAX * patienceMs) / 1_000} s: raise the workload option drainMs, or lower --rate`;

@@ -155,7 +155,7 @@ await fullSizeTest(
     const refusal = 'if (lines.length > 0) throw new Error("stale lock");\nconst keys';
     writeFileSync(join(cwd, "server.mjs"), SERVER.replace("const keys", refusal));
     const { exitCode, stderr } = await faultline(
-      "run kill.yaml --guest ./my-app.mjs --deadline 1s",
+      "run kill.yaml --guest ./my-app.mjs --deadline 16s",
       cwd,
     ).ended;
     t.equal(exitCode, 1);

@@ -38,7 +38,7 @@ const PEERS = [
   ["a", "b"],
   ["b", "a"],
 ] as const;
-const SWITCH_AT = { a: "s1", b: "s2" } as const;
+export const SWITCH_AT = { a: "s1", b: "s2" } as const;
 const RECORD_CHANGES = ["registered", "granted", "overridden"];
 const GUEST_FAILURES = ["guest-exited", "guest-not-started"];
 const CHANGES = [

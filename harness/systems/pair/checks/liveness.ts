@@ -2,9 +2,11 @@
  * The check `liveness`: while a host is able to serve, writes must resume within a bound, with the
  * faults still active. An outage that ends only because the harness heals a fault fails it.
  *
- * able-hosts.ts decides when each host of the pair was able to serve.
+ * able-hosts.ts decides when each host of the pair was able to serve. The time that a native guest
+ * or its application takes does not count (check/native/guest-time.ts).
  */
 
+import { guestSpansIn } from "../../../check/native/guest-time.ts";
 import type { Operation } from "../../../check/operations.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
@@ -19,6 +21,7 @@ import {
   NO_CLIENTS,
   type Period,
   SLOW,
+  SWITCH_AT,
   wasServed,
 } from "./able-hosts.ts";
 
@@ -31,9 +34,10 @@ interface AbleSpan extends Pick<Period, "from" | "to" | "faults"> {
 
 /** Empty for a run without a fault phase or without clients. */
 export function checkLiveness(
-  { spec, operations, events }: VmRecord,
+  record: VmRecord,
   periods: readonly Period[],
 ): readonly CheckResult[] {
+  const { spec, operations } = record;
   if (periods.length === 0 || operations.length === 0) return [];
   const name = "liveness";
   const { stepTimeout } = timingOf(spec);
@@ -41,7 +45,11 @@ export function checkLiveness(
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
   const spans = ableSpansOf(periods);
   if (spans.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
-  const pauses = pausesIn(events);
+  const ofGuest = guestTimeIn(record, periods);
+  const pauses = [...pausesIn(record.events), ...ofGuest].sort(
+    (left, right) => left.from - right.from,
+  );
+  const scope = ofGuest.length === 0 ? "" : ", without the guest's own time";
   let longestMs = 0;
   for (const span of spans) {
     const { from, to } = longestGap(span, writes, pauses);
@@ -51,13 +59,27 @@ export function checkLiveness(
     if (gapMs > limitMs) {
       const during = faults.length === 0 ? "" : ` during ${faults.join(", ")}`;
       const outage = `no service for ${gapMs} ms from ${Math.round(from / 1_000)} ms${during}`;
-      const why = `${outage}, although host ${span.host} was able to serve (limit ${limitMs} ms)`;
+      const why = `${outage}, although host ${span.host} was able to serve (limit ${limitMs} ms${scope})`;
       return [{ name, verdict: "fail", why }];
     }
     if (limitMs === boundMs) longestMs = Math.max(longestMs, gapMs);
   }
-  const why = `longest outage while a host was able to serve: ${longestMs} ms (limit ${boundMs} ms)`;
+  const why = `longest outage while a host was able to serve: ${longestMs} ms (limit ${boundMs} ms${scope})`;
   return [{ name, verdict: "pass", why }];
+}
+
+/** A guest on an impaired host excuses nothing, since the other host should take over. */
+function guestTimeIn(
+  { events, hasApplication, clientSites }: VmRecord,
+  periods: readonly Period[],
+): readonly Span[] {
+  const switches = clientSites.map((site) => SWITCH_AT[site]);
+  return guestSpansIn(events, { hasApplication, switches }).flatMap((span) =>
+    periods
+      .filter(({ obstacles }) => obstacles.get(span.host) === null)
+      .map(({ from, to }) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
+      .filter(({ from, to }) => from < to),
+  );
 }
 
 /** A write that takes longer than a client waits is not service. */

@@ -14,6 +14,7 @@ import { guestStarts } from "../../../../check/native/guest-starts.ts";
 import { checkMirror } from "../../../../check/native/mirror.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
 import { baselineOf } from "../../../../check/recovery/site-probes.ts";
+import { describeUnreachedGuest } from "../../../../check/unreached-guest.ts";
 import { grouped } from "../../../../check/wording.ts";
 import { eventsNamed, type StoredEvent } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
@@ -69,6 +70,7 @@ function describeWritesAtRisk(
   writes: readonly AcknowledgedWrite[],
   events: SystemRecord["events"],
 ): readonly string[] {
+  if (describeUnreachedGuest(events) !== null) return [];
   const [, ...reboots] = guestStarts(events);
   const bootedAt = reboots.at(-1)?.at;
   const checked = writes.filter(isChecked);
