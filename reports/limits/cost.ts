@@ -16,7 +16,7 @@ const time = (ms: number): string => {
 };
 
 /** What the distance adds, and the time without distance that the objective then allows. */
-export function describeCost({ cost }: Curve, sweep: Sweep): string {
+export function describeCost({ cost, decision }: Curve, sweep: Sweep): string {
   if (cost === undefined || cost.isSaturated === true) return "";
   const { metric, distanceMs, tailMs, addedMs, budgetMs } = cost;
   const hiddenMs = Math.max(0, -(tailMs?.value ?? 0));
@@ -36,7 +36,11 @@ export function describeCost({ cost }: Curve, sweep: Sweep): string {
   if (budgetMs <= 0) return `${adds} That alone misses the objective.`;
   const subject = sweep.objectives.length > 1 ? `The ${nameOf(metric)} objective` : "The objective";
   const there = askedRtt(sweep) === null ? " there" : "";
-  return `${adds} ${subject} holds${there} if a ${metric.kind} takes under ${describeBudget(budgetMs)} without distance.`;
+  const isTypedFlush = sweep.flushes !== undefined && sweep.basis?.slowSoftwareMs === undefined;
+  const isUnchecked =
+    isTypedFlush && decision?.answer === "yes" && SOURCES[cost.baseSource] === "assumed";
+  const check = isUnchecked ? ", software included: check that with --base-latency" : "";
+  return `${adds} ${subject} holds${there} if a ${metric.kind} takes under ${describeBudget(budgetMs)} without distance${check}.`;
 }
 
 /** A workload's requests differ, and the count is that of its quicker ones. */

@@ -138,6 +138,7 @@ export const DOUBTS = {
   trips: "the number of round trips is uncertain",
   base: "it depends on the time without distance",
   flush: "it depends on your disks' flush time",
+  software: "it depends on your software's time, which a test of the disk leaves out",
   spread: "it depends on how much the time without distance varies",
   shape: "it depends on the rarest delays of your hardware",
   machine: "this machine does not reach that rate without distance either",

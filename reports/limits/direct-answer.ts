@@ -75,9 +75,7 @@ export function describeCause({ decision, obstacle }: Curve): string {
 export function verdictOf(curve: Curve, findings: Findings): string {
   const judgement = curve.decision ?? curve.obstacle;
   if (judgement === undefined) return describePlan(curve, findings);
-  const { during, answer, doubt } = judgement;
-  // The command that measures a flush is shown once for all levels.
-  const remedy = doubt === "flush" ? undefined : judgement.remedy;
+  const { during, answer, remedy } = judgement;
   const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
   const sentences = [
     describePlan(curve, findings),
@@ -112,7 +110,8 @@ function describeMargin(
   curve: Curve,
 ): string {
   const { answer, estimate, why, objective: text } = judgement;
-  if (judgement.isSaturated === true) return `the application is saturated: ${why}.`;
+  if (judgement.isSaturated === true && judgement.doubt !== "flush")
+    return `the application is saturated: ${why}.`;
   if (answer === "yes" && estimate === null)
     return "the link carries the load's peak. A shorter burst can still make writes wait.";
   const objective = objectives.find((known) => known.text === text);

@@ -75,6 +75,10 @@ const basisSchema = v.object({
   flushMs: v.pipe(samples, v.minLength(1)),
   /** Set if the flush time is unknown. It then lies between `flushMs` and this. */
   slowFlushMs: v.optional(amount),
+  /** A no must then also hold for this flush time. Absent up to release 0.9.0. */
+  fastFlushMs: v.optional(amount),
+  /** Set if only the disk was timed: the most that software is assumed to add to each flush. */
+  slowSoftwareMs: v.optional(amount),
   /** A stated time includes the waits for the simulated log, so it varies at least as they do. */
   hasLogWaits: v.optional(v.boolean()),
   /** The slowest flush of `--flush`, and the time after which the hosts drop a disk. */
@@ -300,8 +304,8 @@ export const sweepSchema = v.object({
   /** Each level on the link as it was in its worst stretch. */
   stretchMeasurements: v.optional(v.array(measurementSchema)),
   /**
-   * The simulator's points with slower disks: at `slowFlushMs`, and at any time that was tried in
-   * between. Present if the answer must hold for that range of flush times.
+   * The simulator's points with other disks: at `slowFlushMs`, and at any other time that was
+   * tried. Present if the answer must hold for that range of flush times.
    */
   flushRuns: v.optional(
     v.array(

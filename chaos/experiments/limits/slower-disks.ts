@@ -1,6 +1,6 @@
 /**
- * Repeats a sweep's points in the simulator with slower disks, where the flush time is unknown. It
- * does nothing for any other sweep.
+ * Repeats a sweep's points in the simulator with slower disks, where the flush time is unknown, and
+ * with faster ones where those might turn a no. It does nothing for any other sweep.
  */
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import type { Sites } from "../../plan/sites.ts";

@@ -7,7 +7,7 @@ import { type LatencyMetric, meanOf, type Timed } from "../../../../reports/limi
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { payloadRateOf } from "./capacity.ts";
 import { added, exact, type Figure, intervalOf, mapped } from "./figure.ts";
-import { countedTrips, deciding, type Parts, sampledParts } from "./latency-parts.ts";
+import { countedTrips, deciding, type Parts, sampledParts, withSoftware } from "./latency-parts.ts";
 import { latenciesOf } from "./samples.ts";
 import { normalScore } from "./two-tails.ts";
 
@@ -38,9 +38,21 @@ export function partsOf(
   basis: Basis,
   bound = Infinity,
 ): Parts | null {
-  const { batch, stated, valueBytes = 0 } = basis;
-  if (metric.kind !== "request" || batch === undefined)
-    return sampledParts(metric, point, basis, bound);
+  const parts =
+    metric.kind === "request" && basis.batch !== undefined
+      ? partsOfBatch(metric, point, basis, basis.batch)
+      : sampledParts(metric, point, basis, bound);
+  const whole = (time: Figure): Figure => withSoftware(time, metric.kind, point, basis);
+  return parts && { ...parts, base: whole(parts.base), total: whole(parts.total) };
+}
+
+function partsOfBatch(
+  metric: LatencyMetric,
+  point: Measurement,
+  basis: Basis,
+  batch: Batch,
+): Parts | null {
+  const { stated, valueBytes = 0 } = basis;
   const isStated = stated?.kind === "request";
   // A stated time covers the whole batch, and leaves each operation only the cost of the distance.
   const partsOfOne = (kind: Timed): Parts | null =>

@@ -16,7 +16,7 @@ import {
 } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
-import { describeBitRate, describeTime } from "../../../../reports/limits/units.ts";
+import { describeBitRate, describeBudget, describeTime } from "../../../../reports/limits/units.ts";
 import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
@@ -25,6 +25,7 @@ import { bestCaseOf, figureOf } from "./estimate.ts";
 import { exact, type Figure, intervalOf, toEstimate } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { remedyFor } from "./remedies.ts";
+import { QUARTILE } from "./round-trips.ts";
 
 /** What every point must meet, whatever the objectives. */
 export const REQUIREMENTS = {
@@ -229,7 +230,36 @@ export function answerFor({ low, high }: Interval, objective: Objective): Answer
   return isMet(low, objective) ? "yes" : "no";
 }
 
+/**
+ * How far from the first estimate towards the second the objective stays met, as a share of the way.
+ * Infinity if the second meets it too, and NaN if one is missing.
+ */
+export function shareThatMeets(first: Judgement, second: Judgement, objective: Objective): number {
+  const excessAt = ({ estimate }: Judgement): number =>
+    estimate === null
+      ? NaN
+      : Math.max(excessOf(estimate.low, objective), excessOf(estimate.high, objective));
+  return excessAt(second) < 0 ? Infinity : excessAt(first) / (excessAt(first) - excessAt(second));
+}
+
 export function judge(point: Measurement, objective: Objective, basis?: Basis): Judgement {
+  const slow = judgeEstimate(point, objective, basis);
+  if (basis?.slowSoftwareMs === undefined) return slow;
+  const { slowSoftwareMs, ...diskAlone } = basis;
+  const fast = judgeEstimate(point, objective, diskAlone);
+  const open = (): Partial<Judgement> => {
+    const leftMs = slowSoftwareMs * shareThatMeets(fast, slow, objective);
+    return {
+      ...undecided(objective.text, "software", point, basis),
+      estimate: slow.estimate,
+      margin: slow.margin,
+      condition: `yes if your software adds under ${describeBudget(leftMs)} to a commit`,
+    };
+  };
+  return merge([{ ends: [{ ...fast, estimate: slow.estimate }, slow], open }]);
+}
+
+function judgeEstimate(point: Measurement, objective: Objective, basis?: Basis): Judgement {
   const { metric, bound, text } = objective;
   const open = (doubt: Doubt): Judgement => ({
     ...undecided(text, doubt, point, basis),
@@ -245,8 +275,7 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
   const figures = { estimate, margin: (sign * (bound - estimate.value)) / bound };
   const answer = answerFor(estimate, objective);
   if (answer === "no") {
-    const base = basis && "percentile" in metric ? partsOf(metric, point, basis)?.base : undefined;
-    const isAlways = base === undefined ? point.setRttMs === 0 : !isMet(base.value, objective);
+    const isAlways = isMissedWithoutDistance(point, objective, basis);
     return {
       ...ofRequirement(text, "no", null),
       ...figures,
@@ -256,6 +285,17 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
   if (estimate.isQueueing === true) return { ...open("queue"), ...figures };
   if (answer === "undecided") return { ...open(doubtOf(figure, objective)), ...figures };
   return { ...(estimate.isBounded ? ofRequirement(text, "yes", null) : open("few")), ...figures };
+}
+
+/** A slow request may have more round trips than the quick ones that were counted. */
+function isMissedWithoutDistance(point: Measurement, objective: Objective, basis?: Basis): boolean {
+  const { metric } = objective;
+  if (basis === undefined || !("percentile" in metric)) return point.setRttMs === 0;
+  const known = deciding(point).withoutDistance ?? basis.stated ?? basis.operations ?? basis.batch;
+  const isMixed = metric.kind === "request" && known === undefined && point.setRttMs > 0;
+  const counted = { kind: metric.kind, percentile: Math.min(100 * QUARTILE, metric.percentile) };
+  const base = partsOf(isMixed ? counted : metric, point, basis)?.base;
+  return base === undefined ? point.setRttMs === 0 : !isMet(base.value, objective);
 }
 
 /** Without samples the round trips are still known. Null unless they alone miss the objective. */

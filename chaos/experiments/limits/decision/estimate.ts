@@ -13,7 +13,7 @@ import {
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { payloadRateOf, resyncRateOf } from "./capacity.ts";
 import { between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
-import { countedTrips, deciding } from "./latency-parts.ts";
+import { countedTrips, deciding, withSoftware } from "./latency-parts.ts";
 import { latenciesOf, sampledLatency } from "./samples.ts";
 
 /** The error of a figure that is measured once. */
@@ -141,7 +141,7 @@ function throughputOf(
   const sampledMs =
     own.clients === inFlight ? (figureOf(meanOf(unit), point, basis)?.value ?? 0) : 0;
   const moreMs = Math.max(shiftMs, sampledMs - time.value);
-  return mapped(unlessBusy(time, own), (ms) =>
+  return mapped(withSoftware(unlessBusy(time, own), unit, point, basis, inFlight), (ms) =>
     rateOf(metric, linkMs + Math.max(0, ms - linkMs + moreMs), basis),
   );
 }

@@ -2,16 +2,19 @@
  * Finds the longest flush that still gets a yes, for a question about one distance whose answer
  * depends on the unknown flush time.
  */
-import type { Objective } from "../../../../reports/limits/objective.ts";
+
+import type { Decision, Judgement } from "../../../../reports/limits/curves.ts";
+import { nameOf, type Objective } from "../../../../reports/limits/objective.ts";
 import { askedRtt, type Measurement, type Sweep } from "../../../../reports/limits/sweep.ts";
 import { floored } from "../../../../reports/limits/units.ts";
+import { merge } from "./cases.ts";
 import { curveOf } from "./curve.ts";
-import { excessOf, judge } from "./decision.ts";
+import { excessOf, judge, shareThatMeets } from "./decision.ts";
 
 /** Keeps a flush at which the objective is met exactly out of the condition. */
 const EXCLUSION_MS = 0.001;
 
-/** The fastest and the slowest flush. Null unless the answer must hold for both. */
+/** The usual and the slowest flush. Null unless the answer must hold for both. */
 export function flushRangeOf({ basis, flushRuns }: Sweep): readonly [number, number] | null {
   if (basis?.slowFlushMs === undefined || flushRuns === undefined) return null;
   return [basis.flushMs[0] ?? 0, basis.slowFlushMs];
@@ -34,6 +37,38 @@ export interface Question {
   readonly objectives: readonly Objective[];
 }
 
+/**
+ * The decision with the fastest disks, where the usual ones get a no that those might turn. It is
+ * "untried" if that takes a simulation which the sweep lacks, and null if the usual answer stands.
+ */
+export function withFastestDisks({
+  sweep,
+  level,
+  objectives,
+}: Question): Decision | "untried" | null {
+  const range = flushRangeOf(sweep);
+  const fastMs = sweep.basis?.fastFlushMs;
+  if (range === null || fastMs === undefined) return null;
+  const [usualMs, slowMs] = range;
+  const usual = curveOf(sweep, level, objectives);
+  const missed = usual.decision ?? usual.obstacle;
+  if (missed?.answer !== "no" || (usual.cost?.budgetMs ?? Infinity) <= 0) return null;
+  if (missed.estimate === null && missed.isSaturated !== true) return null;
+  const { decision } = curveOf(atFlush(sweep, fastMs), level, objectives);
+  if (decision !== null) return decision.answer === "no" ? null : decision;
+  const [slow] = curveOf(atFlush(sweep, slowMs), level, objectives).points;
+  // Queues grow with the flush time, so a millisecond less gains at most what one more costs.
+  const isOutOfReach = objectives.some((objective) => {
+    const near = usual.points[0]?.estimates[nameOf(objective.metric)];
+    const far = slow?.estimates[nameOf(objective.metric)];
+    if (near === undefined || far === undefined || missed.isSaturated === true) return false;
+    const excess = Math.min(excessOf(near.low, objective), excessOf(near.high, objective));
+    const slope = Math.max(0, excessOf(far.value, objective) - excess) / (slowMs - usualMs);
+    return excess > slope * (usualMs - fastMs);
+  });
+  return isOutOfReach ? null : "untried";
+}
+
 /** The flush times between which the yes ends. */
 interface Bracket {
   readonly yesMs: number;
@@ -43,20 +78,24 @@ interface Bracket {
 }
 
 /** Null unless the fastest flush gets a yes, and the slowest does not. */
-function bracketOf({ sweep, level, objectives }: Question): Bracket | null {
+function bracketOf(question: Question): Bracket | null {
+  const { sweep, level, objectives } = question;
   const range = flushRangeOf(sweep);
   if (range === null || askedRtt(sweep) === null) return null;
   const tried = (sweep.flushRuns ?? [])
     .filter(({ measurements }) => measurements.some((point) => point.level === level))
     .map(({ flushMs }) => flushMs);
-  const timesMs = [...new Set([...range, ...tried])].sort((left, right) => left - right);
+  const { fastFlushMs = range[0] } = sweep.basis ?? {};
+  const endsMs = withFastestDisks(question) === null ? range : [fastFlushMs, range[0]];
+  const insideMs = tried.filter((ms) => ms > Math.min(...endsMs) && ms < Math.max(...endsMs));
+  const timesMs = [...endsMs, ...insideMs].sort((left, right) => left - right);
   const index = timesMs.findIndex(
     (ms) => curveOf(atFlush(sweep, ms), level, objectives).decision?.answer !== "yes",
   );
   const yesMs = timesMs[index - 1];
   const otherMs = timesMs[index];
   if (yesMs === undefined || otherMs === undefined) return null;
-  return { yesMs, otherMs, isTried: timesMs.length > range.length };
+  return { yesMs, otherMs, isTried: insideMs.length > 0 };
 }
 
 /** The point that was asked about, and the same in the link's worst stretch. */
@@ -69,18 +108,13 @@ function askedPointsOf(sweep: Sweep, level: number): readonly Measurement[] {
 /** Where the first estimate reaches its bound. Null if something else ends the yes. */
 function interpolated(question: Question, { yesMs, otherMs }: Bracket): number | null {
   const { sweep, level, objectives } = question;
-  const excessAt = (flushMs: number, objective: Objective): number => {
+  const judgeAt = (flushMs: number, objective: Objective): Judgement | undefined => {
     const view = atFlush(sweep, flushMs);
-    const excesses = askedPointsOf(view, level).flatMap((point) => {
-      const { low = NaN, high = NaN } = judge(point, objective, view.basis).estimate ?? {};
-      return [excessOf(low, objective), excessOf(high, objective)];
-    });
-    return excesses.length === 0 ? NaN : Math.max(...excesses);
+    return merge(askedPointsOf(view, level).map((point) => judge(point, objective, view.basis)));
   };
-  const shares = objectives.flatMap((objective) => {
-    const spare = -excessAt(yesMs, objective);
-    const excess = excessAt(otherMs, objective);
-    return excess < 0 ? [] : spare / (spare + excess);
+  const shares = objectives.map((objective) => {
+    const [yes, other] = [yesMs, otherMs].map((flushMs) => judgeAt(flushMs, objective));
+    return yes && other ? shareThatMeets(yes, other, objective) : NaN;
   });
   const share = Math.min(...shares);
   if (!Number.isFinite(share)) return null;
@@ -103,7 +137,11 @@ export interface FlushToTry {
 /** The flush time to simulate next. Null if no run is needed, or none would help. */
 export function nextFlush(question: Question): FlushToTry | null {
   const { sweep, level, objectives } = question;
-  const bracket = sweep.basis?.source === "simulated" ? bracketOf(question) : null;
+  if (sweep.basis?.source !== "simulated" || askedRtt(sweep) === null) return null;
+  const { fastFlushMs } = sweep.basis;
+  if (fastFlushMs !== undefined && withFastestDisks(question) === "untried")
+    return { flushMs: fastFlushMs, isAtBound: false };
+  const bracket = bracketOf(question);
   if (bracket === null) return null;
   const { yesMs, otherMs } = bracket;
   const lineMs = interpolated(question, bracket);

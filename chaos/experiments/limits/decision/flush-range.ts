@@ -1,6 +1,6 @@
 /**
- * Combines a level's curves for the fastest and the slowest flush that unknown disks may have. A yes
- * must hold for both, and a no for both. Between them the answer is a condition on the flush time.
+ * Combines a level's curves for the usual and the slowest flush that unknown disks may have. The
+ * figures span both. The flush time is an assumption in the sense of cases.ts.
  */
 import {
   type Answer,
@@ -10,15 +10,24 @@ import {
   DOUBTS,
   type Estimate,
   type Interval,
+  type Judgement,
   type Point,
   type Question,
 } from "../../../../reports/limits/curves.ts";
 import { nameOf, type Objective } from "../../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../../reports/limits/sweep.ts";
+import { describeTime } from "../../../../reports/limits/units.ts";
+import { merge } from "./cases.ts";
 import { curveOf } from "./curve.ts";
-import { REQUIREMENTS, undecided } from "./decision.ts";
-import { atFlush, flushRangeOf, longestFlushOf } from "./flush-condition.ts";
-import { FLUSH_REMEDY } from "./remedies.ts";
+import { ofRequirement, REQUIREMENTS, undecided } from "./decision.ts";
+import {
+  atFlush,
+  type Question as FlushQuestion,
+  flushRangeOf,
+  longestFlushOf,
+  withFastestDisks,
+} from "./flush-condition.ts";
+import { FLUSH_REMEDY, SOFTWARE_REMEDY } from "./remedies.ts";
 
 export function curveAcrossFlushes(
   sweep: Sweep,
@@ -30,10 +39,17 @@ export function curveAcrossFlushes(
   if (range === null) return fast;
   const [fastMs, slowMs] = range;
   const slow = curveOf(atFlush(sweep, slowMs), level, objectives);
+  const question = { sweep, level, objectives };
+  const isNoOpen = withFastestDisks(question) !== null;
   const both: Curve = {
     ...fast,
     ...limitAcross(fast, slow),
-    points: fast.points.map((point) => pointAcross(point, slow)),
+    points: fast.points.map((point) =>
+      pointAcross(
+        isNoOpen && point === fast.points[0] ? { ...point, answer: "undecided" } : point,
+        slow,
+      ),
+    ),
     byFlush: [
       { ...fast, flushMs: fastMs },
       { ...slow, flushMs: slowMs },
@@ -41,26 +57,33 @@ export function curveAcrossFlushes(
   };
   if (askedRtt(sweep) === null) {
     const doubt = slow.obstacle?.answer === "undecided" ? slow.obstacle : undefined;
-    const obstacle = fast.obstacle ?? doubt;
+    const obstacle =
+      fast.obstacle && isNoOpen ? openFlush(fast.obstacle, question) : (fast.obstacle ?? doubt);
     // A planner builds on the slower disks' limit, so the parts are shown there.
     return { ...both, ...(slow.cost && { cost: slow.cost }), ...(obstacle && { obstacle }) };
   }
   const answers = Object.entries(fast.answers ?? {}).map(([name, answer]) => [
     name,
-    answerAcross(answer, slow.answers?.[name as Question]),
+    answerAcross(
+      isNoOpen && answer === "no" ? "undecided" : answer,
+      slow.answers?.[name as Question],
+    ),
   ]);
   return {
     ...both,
-    decision: decisionAcross(both, sweep, objectives),
+    decision: decisionAcross(both, question),
     ...(fast.answers && { answers: Object.fromEntries(answers) as NonNullable<Curve["answers"]> }),
     ...(fast.cost && { cost: costAcross(fast.cost, slow.cost, fast.points[0]?.isPlain === true) }),
   };
 }
 
-/** Slower disks can turn a no only by sharing more flushes, which takes less bandwidth. */
+/** The answer for a point, or for a part of the question. */
 function answerAcross(fast: Answer, slow: Answer | null | undefined): Answer {
-  if (fast === "no") return slow === "yes" ? "undecided" : "no";
-  return fast === "yes" && slow === "yes" ? "yes" : "undecided";
+  const ends = [
+    ofRequirement("", fast, null),
+    ofRequirement("", slow ?? "undecided", null),
+  ] as const;
+  return merge([{ ends, open: () => ({}) }]).answer;
 }
 
 function widened<Figure extends Interval>(fast: Figure, slow: Interval | null | undefined): Figure {
@@ -121,39 +144,69 @@ function costAcross(fast: Cost, slow: Cost | undefined, isPlain: boolean): Cost 
   };
 }
 
-function decisionAcross(
-  { byFlush, level, points }: Curve,
-  sweep: Sweep,
-  objectives: readonly Objective[],
-): Decision | null {
-  const [fast, slow] = (byFlush ?? []).map(({ decision }) => decision);
+function decisionAcross({ byFlush, points }: Curve, question: FlushQuestion): Decision | null {
+  const { sweep, level, objectives } = question;
+  const [usual, measured] = (byFlush ?? []).map(({ decision }) => decision);
   const asked = sweep.measurements.find((point) => point.level === level);
-  if (!fast || asked === undefined) return null;
-  if (slow?.objective === REQUIREMENTS.safety && slow.answer === "no") return slow;
-  if (answerAcross(fast.answer, slow?.answer) === "no") return fast;
-  if (fast.answer === "undecided")
-    return { ...fast, estimate: estimateOf(fast, slow, points, objectives) };
-  if (!slow)
-    return { ...undecided(fast.objective, "time", asked, sweep.basis), holdsUpToRttMs: null };
-  const estimate = estimateOf(slow, fast, points, objectives);
-  if (fast.answer === "yes" && slow.answer === "yes") {
-    const reachMs =
-      slow.holdsUpToRttMs && Math.min(slow.holdsUpToRttMs, fast.holdsUpToRttMs ?? Infinity);
-    return { ...slow, estimate, holdsUpToRttMs: reachMs };
-  }
-  const yesWithinFlushMs = longestFlushOf({ sweep, level, objectives });
-  const { objective, during } = fast.answer === "no" ? fast : slow;
+  if (!usual || asked === undefined) return null;
+  const slow = measured ?? {
+    ...undecided(usual.objective, "time", asked, sweep.basis),
+    holdsUpToRttMs: null,
+  };
+  const fastest = withFastestDisks(question);
+  const open = (): Partial<Decision> => {
+    if (usual.answer === "undecided" || !measured) return {};
+    return { ...openFlush(usual.answer === "no" ? usual : slow, question), margin: usual.margin };
+  };
+  const merged =
+    merge<Decision>([
+      ...[usual, slow].filter(
+        ({ objective, answer }) => objective === REQUIREMENTS.safety && answer === "no",
+      ),
+      { ends: fastest === null ? [usual, slow] : [openFlush(usual, question), usual, slow], open },
+    ]) ?? usual;
+  if (merged.answer === "no") return merged;
+  const reachMs =
+    slow.holdsUpToRttMs && Math.min(slow.holdsUpToRttMs, usual.holdsUpToRttMs ?? Infinity);
   return {
-    objective,
-    answer: "undecided",
-    estimate: fast.answer === "no" ? null : estimate,
-    margin: fast.margin,
-    why: DOUBTS.flush,
+    ...merged,
+    estimate: estimateOf(
+      merged,
+      merged.estimate === usual.estimate ? slow : usual,
+      points,
+      objectives,
+    ),
+    holdsUpToRttMs: merged.answer === "yes" ? reachMs : null,
+  };
+}
+
+/** What the flush time leaves open of a judgement, with the condition where that is known. */
+function openFlush(
+  { objective, estimate, margin, during }: Judgement,
+  question: FlushQuestion,
+): Decision {
+  const yesWithinFlushMs = longestFlushOf(question);
+  const usual = describeTime(flushRangeOf(question.sweep)?.[0] ?? NaN);
+  // A test of the disk alone would leave a request's time open.
+  const isTimed = question.objectives.some(
+    ({ metric, text }) =>
+      text === objective && ("percentile" in metric || metric.kind === "throughput"),
+  );
+  return {
+    ...ofRequirement(objective, "undecided", DOUBTS.flush),
+    estimate,
+    margin,
     doubt: "flush",
-    remedy: FLUSH_REMEDY,
+    remedy: isTimed ? SOFTWARE_REMEDY : FLUSH_REMEDY,
     holdsUpToRttMs: null,
     ...(during !== undefined && { during }),
-    ...(yesWithinFlushMs !== null && { yesWithinFlushMs }),
+    ...(withFastestDisks(question) !== null && {
+      condition: `no, unless your disks flush in under ${usual}`,
+    }),
+    ...(yesWithinFlushMs !== null && {
+      yesWithinFlushMs,
+      condition: `yes if your disks flush within ${describeTime(yesWithinFlushMs)}`,
+    }),
   };
 }
 

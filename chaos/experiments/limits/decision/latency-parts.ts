@@ -37,6 +37,23 @@ export function countedTrips(kind: Timed, point: Measurement, basis: Basis): Fig
   return simulated.value >= low && simulated.value <= high ? simulated : real;
 }
 
+/** Allows for the software between each commit and a disk that was timed alone. */
+export function withSoftware(
+  time: Figure,
+  kind: Timed,
+  point: Measurement,
+  basis: Basis,
+  clients = deciding(point).clients ?? 1,
+): Figure {
+  const { slowSoftwareMs, stated, load, operations, batch } = basis;
+  if (slowSoftwareMs === undefined || stated !== undefined || kind === "read") return time;
+  const isDescribed = kind === "request" && (operations ?? batch) !== undefined;
+  const commits = (isDescribed ? load?.commits : countedTrips(kind, point, basis)?.value) ?? 1;
+  // Under load each flush may first wait for the one in progress.
+  const flushes = clients > 1 || load?.rate !== undefined ? 2 * commits : commits;
+  return between(time, "software", time.value, time.value + flushes * slowSoftwareMs);
+}
+
 /** Null without a count of round trips, or with too few samples. */
 export function sampledParts(
   metric: LatencyMetric,

@@ -11,6 +11,9 @@ const SAMPLES_MAX = 200_000;
 const MINUTE_MS = 60_000;
 const ON_REAL_LINK = "Measure it between your sites, with --ssh";
 
+export const SOFTWARE_REMEDY =
+  "Give the time on your hardware as --base-latency, or your application as --guest";
+
 export const FLUSH_REMEDY = "Run the fio command in a folder on them, and add --flush fio.txt";
 
 export const LOAD_REMEDIES = {
@@ -53,6 +56,7 @@ export function remedyFor(
         ? "State that time with --base-latency"
         : "Leave out --base-latency to judge the cluster as it ran",
     flush: FLUSH_REMEDY,
+    software: SOFTWARE_REMEDY,
     spread: `Give its median too, as in --base-latency ${(basis?.stated?.ms ?? 0) / 2}ms,${basis?.stated?.ms}ms`,
     ramp: basis === undefined ? "Measure it again, without --from" : rampRemedy(point),
     stalls: "Run it with --bed local and FAULTLINE_TOXIPROXY=embedded",

@@ -9,7 +9,7 @@ import { estimatePercentile } from "./confidence.ts";
 import { added, between, exact, type Figure } from "./figure.ts";
 
 /** A busy machine hardly moves the lower quartile. */
-const QUARTILE = 0.25;
+export const QUARTILE = 0.25;
 /** The rule of three: with 95 % confidence, an event that no sample shows is rarer than this many. */
 const UNSEEN = 3;
 

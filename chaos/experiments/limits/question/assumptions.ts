@@ -38,6 +38,9 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
   if (!flush.isDefault && isMeasured) flush.value += ", or this machine's if it is slower";
   if (flush.isDefault && flags.baseLatency !== undefined)
     flush.value += " in a resync; otherwise part of --base-latency";
+  const softwareMs = method.basis?.slowSoftwareMs;
+  if (softwareMs !== undefined)
+    flush.value += `, plus up to ${describeTime(softwareMs)} in the software above the disk`;
   const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and queue"}`;
 
   const { routeFactor, given } = description;

@@ -13,7 +13,13 @@ import type { Objective, Timed } from "../../../../reports/limits/objective.ts";
 import type { Basis, Sweep } from "../../../../reports/limits/sweep.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
 import { summaryOfLoad } from "../load/load.ts";
-import { DEFAULT_HARDWARE, hardwareWithin, SLOW_FLUSH_MS } from "./default-hardware.ts";
+import {
+  DEFAULT_HARDWARE,
+  hardwareWithin,
+  NEGLIGIBLE_MS,
+  SLOW_FLUSH_MS,
+  SLOW_SOFTWARE_MS,
+} from "./default-hardware.ts";
 import { badFlag, read, type SweepFlags } from "./flags.ts";
 import type { Settings } from "./settings.ts";
 
@@ -39,8 +45,8 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
       heartbeatMs: timingOf(sites[0]).beat,
     };
   const source = sourceOf(settings, bed);
-  const isFlushUnknown =
-    (flush ?? baseLatency) === undefined && source !== "measured" && hasCapability(system, "pair");
+  const isAssumed =
+    baseLatency === undefined && source !== "measured" && hasCapability(system, "pair");
   return {
     source,
     ...(baseLatency !== undefined && {
@@ -53,7 +59,8 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
     ...(failover && { rttMaxMs: longestRtt(settings) }),
     processingMs: DEFAULT_HARDWARE.processingMs,
     flushMs,
-    ...(isFlushUnknown && { slowFlushMs: SLOW_FLUSH_MS }),
+    ...(isAssumed && !flush && { fastFlushMs: NEGLIGIBLE_MS, slowFlushMs: SLOW_FLUSH_MS }),
+    ...(isAssumed && flush?.isDiskOnly && { slowSoftwareMs: SLOW_SOFTWARE_MS }),
     ...(method.isDatabase && { hasLogWaits: true }),
     ...(failover && { failover }),
     ...(disk && { disk }),
@@ -100,7 +107,7 @@ export function withStatedBase(
     );
   const ownMs = (sweep.basis.batch ?? sweep.measurements[0]?.requests)?.ownMs;
   const stated = statedBase(text, objectives, sweep.request, ownMs);
-  const basis = { ...sweep.basis, stated };
+  const basis = { ...sweep.basis, stated, fastFlushMs: undefined, slowSoftwareMs: undefined };
   // Only the slower disks' samples show commits that queue behind a longer flush.
   const isSlower =
     sweep.isDatabase === true && hardwareWithin(basis, ownMs).flushMs > DEFAULT_HARDWARE.flushMs;

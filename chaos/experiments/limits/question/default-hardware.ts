@@ -2,7 +2,7 @@ import { DEFAULT_POLICY } from "../../../../node/core/pair/contract/policy.ts";
 import type { Basis } from "../../../../reports/limits/sweep.ts";
 
 /**
- * The fastest hardware that an estimate assumes unless `--flush` or `--base-latency` says otherwise:
+ * The hardware that an estimate assumes unless `--flush` or `--base-latency` says otherwise:
  * a server with a local SSD. `processingMs` is the time of one operation in the hosts, the guest and
  * the LAN. Every answer prints these.
  */
@@ -10,6 +10,12 @@ export const DEFAULT_HARDWARE = { processingMs: 1, flushMs: 1 } as const;
 
 /** The slowest flush that is assumed: the p99 that etcd's hardware guide allows. */
 export const SLOW_FLUSH_MS = 10;
+
+/**
+ * What the software between a commit and its disk may add. `fio` does not time it, so it keeps the
+ * whole range of an unknown flush.
+ */
+export const SLOW_SOFTWARE_MS = SLOW_FLUSH_MS - DEFAULT_HARDWARE.flushMs;
 
 /** The least time that a simulated flush or statement takes. */
 export const NEGLIGIBLE_MS = 0.01;

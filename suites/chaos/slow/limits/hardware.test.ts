@@ -32,6 +32,38 @@ await t.test("a yes holds for a flush of 1 to 10 ms, and a no too", async (t) =>
   t.match(await again("request p50 < 18ms", "--base-latency=4ms"), /^12 ms round trip: yes Load/);
 });
 
+await t.test("a no that faster disks would turn is a condition", async (t) => {
+  const dir = t.testdir({});
+  const flags = "--rtt 0.45ms --samples 40 --objective writep50<2ms";
+  // The statement and its round trip leave 0.55 ms.
+  const { answer, status } = await askAsGiven(dir, flags);
+  t.same([status, answer], [2, "0.45 ms round trip: yes if your disks flush within 0.5 ms"]);
+  const tighter = await commandHere(dir, "limits", "--from", LATEST, "--objective=writep50<1.4ms");
+  t.match(tighter, { status: 0, out: /^0.45 ms round trip: no\n/ });
+});
+
+await t.test("a test of the disk gives no yes that the software could undo", async (t) => {
+  const fio = "sync percentiles (usec):\n | 50.00th=[ 300], 99.00th=[ 300]\n";
+  const dir = t.testdir({ "fio.txt": fio });
+  const flags = "--rtt 5ms --points 2 --samples 40 --request 2reads+2writes --flush fio.txt";
+  // Four statements, two flushes and two round trips take 14.6 ms.
+  const { answer, status, reasons } = await ask(dir, `${flags} --objective requestp50<24.1ms`);
+  t.same(
+    [status, answer],
+    [2, "5 ms round trip: yes if your software adds under 4.7 ms to a commit"],
+  );
+  t.match(reasons[0], /--base-latency, or your application/);
+  for (const [more, expected] of [
+    ["--objective=requestp50<33ms", "yes"],
+    ["--objective=requestp50<14ms", "no"],
+    ["--objective=requestp50<24ms --base-latency=22ms", "no"],
+    ["--objective=requestp50<24ms --base-latency=13ms", "yes"],
+  ] as const) {
+    const { out } = await commandHere(dir, "limits", "--from", LATEST, ...more.split(" "));
+    t.equal(out.split("\n")[0], `5 ms round trip: ${expected}`, more);
+  }
+});
+
 await fullSizeTest("under load, the condition gets a yes when it is typed in", {}, async (t) => {
   const flags = "--rtt 5ms --rate 100 --points 2 --samples 200 --objective writep90<20ms";
   const { curve } = await askAsGiven(t.testdir({}), flags);

@@ -27,6 +27,8 @@ export interface Flushes extends FlushTimes {
   readonly maxMs: Readonly<Record<"a" | "b", number>>;
   /** The site's file gives only a mean, so its slow flushes are unknown. */
   readonly isMean: Readonly<Record<"a" | "b", boolean>>;
+  /** A time comes from a disk test's file, which leaves out the software above the disk. */
+  readonly isDiskOnly: boolean;
   /** Whole sentences. */
   readonly cautions: string[];
 }
@@ -76,6 +78,7 @@ export function flushTimesOf(given: readonly string[], cwd: string): Flushes {
     b: [...second.series.slice(half), ...second.series.slice(0, half)],
     maxMs: { a: first.maxMs, b: second.maxMs },
     isMean: { a: first.isMean, b: second.isMean },
+    isDiskOnly: [first, second].some(({ series }) => series.length === SERIES_LENGTH),
     cautions: [...new Set([...first.cautions, ...second.cautions])],
   };
 }
