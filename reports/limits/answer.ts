@@ -74,7 +74,8 @@ function describeLimit(curve: Curve, findings: Findings): string {
 function clause(curve: Curve, { sweep, objectives }: Findings, when = ""): string {
   const { limit, range, breaksFirst, points } = curve;
   const at = (rttMs: number): string => describeDistance(rttMs, sweep);
-  if (range === null) return `has no answer${when}: ${whyUnknown(points)}`;
+  if (range === null)
+    return `has no answer${when}${sweep.application && curve.obstacle ? "" : `: ${whyUnknown(points)}`}`;
   const isObvious = objectives.every(({ text }) => text === breaksFirst);
   const cause = isObvious ? "" : `, where "${breaksFirst}" breaks first`;
   const doubt = hasYes(points) ? "" : NO_YES;

@@ -229,6 +229,8 @@ export interface Placement {
   readonly answer: Answer;
   /** The longest round trip that meets the objectives. 0 if none does. Null if it is not known. */
   readonly limitRttMs: number | null;
+  /** That is only the longest round trip that was tried and met them. */
+  readonly isLimitFarther?: boolean;
 }
 
 /** A level's curve for one flush time. */

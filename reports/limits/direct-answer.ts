@@ -120,7 +120,7 @@ function describeMargin(
     estimate === null ||
     (answer === "undecided" && askedRtt(sweep) === null)
   )
-    return `"${text}" ${answer === "no" ? "is broken" : `is undecided${askedRtt(sweep) === null ? " in part of the range" : ""}`}: ${why}.`;
+    return `"${text}" ${answer === "no" ? "is broken" : `is undecided${askedRtt(sweep) === null && curve.range !== null ? " in part of the range" : ""}`}: ${why}.`;
   const { metric, bound } = objective;
   const amount = (value: number): string => amountOf(value, objective);
   const isObserved =

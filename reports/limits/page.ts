@@ -66,6 +66,7 @@ function originOf({
   isDatabase,
   basis,
   levels,
+  application: stack,
 }: Sweep): string {
   const named = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
   const inVm = isDatabase === true ? "a model of an ordinary database with one log" : named;
@@ -75,7 +76,7 @@ function originOf({
     startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
   if (levels.length === 0) return `An asynchronous copy at a recovery site. Calculated${date}.`;
   if (basis?.load?.isBytesOnly === true) return `A disk on the mirrored pair. Calculated${date}.`;
-  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
+  return `${stack === undefined ? "Application" : "Protected"}: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
 }
 
 function notMeasured(sweep: Sweep): readonly string[] {

@@ -81,15 +81,15 @@ export function placementsTableOf({ curves, sweep }: Findings): readonly (readon
         .join(" "),
     ),
     // The answer for a range has its limits.
-    ...(isRange
-      ? []
-      : [row("limit", ({ limitRttMs, answer }) => describeLimit(limitRttMs, answer, sweep))]),
+    ...(isRange ? [] : [row("limit", (placement) => describeLimit(placement, sweep))]),
   ];
 }
 
-function describeLimit(rttMs: number | null, answer: Answer, sweep: Sweep): string {
-  if (rttMs === null || (rttMs === 0 && answer !== "no")) return "not known";
-  return rttMs === 0 ? "none" : describeAtMost(rttMs, sweep);
+function describeLimit({ limitRttMs, isLimitFarther }: Placement, sweep: Sweep): string {
+  if (limitRttMs === null) return "not known";
+  if (limitRttMs === 0) return "none";
+  const limit = describeAtMost(limitRttMs, sweep);
+  return isLimitFarther === true ? `${limit.replace(" round trip", "")} or more` : limit;
 }
 
 /** The requests that an application's verdict is about, to start its sentence. Otherwise empty. */

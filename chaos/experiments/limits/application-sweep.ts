@@ -32,8 +32,8 @@ export async function sweepApplication(sweep: Sweep, run: SweepRun): Promise<voi
   } = await runPointInCompose(job, runDir, run, () => 0);
   const [writes, ...others] = series;
   const [first = checks, ...rest] = writes?.measurements ?? [];
-  const { violations, lostWrites, divergentBlocks, incomplete, isUnchecked } = checks;
-  const stopped = first.incomplete === null && { incomplete, isUnchecked };
+  const { violations, lostWrites, divergentBlocks, incomplete, isUnchecked, overload } = checks;
+  const stopped = incomplete !== null && { incomplete, isUnchecked, overload };
   sweep.measurements = [{ ...first, violations, lostWrites, divergentBlocks, ...stopped }, ...rest];
   sweep.stretchMeasurements = writes?.stretchMeasurements;
   sweep.application = { site, series: others };

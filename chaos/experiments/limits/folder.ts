@@ -51,9 +51,13 @@ export function loadSweep(path: string): Sweep {
 }
 
 /**
- * Fills in `guest` and `isUnchecked` for sweeps from earlier releases, which had them only as text.
+ * Fills in `guest`, `isUnchecked` and a stall for sweeps from earlier releases, which had them only
+ * as text.
  */
 function upgraded(sweep: Sweep): Sweep {
+  for (const point of sweep.measurements)
+    if (point.incomplete === "the pair lost its redundancy while round trips were counted")
+      point.overload = ["a host stalled"];
   if (sweep.assumptions !== undefined) return sweep;
   const name = sweep.conditions
     .find((flag) => flag.startsWith("--guest "))

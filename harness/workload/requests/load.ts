@@ -37,6 +37,8 @@ import { compareSlots } from "./slots.ts";
 export const DRAIN_MS = 70_000;
 /** The same wait without a fault. Nothing is redelivered, and a wrong read should fail soon. */
 const LAG_MS = 10_000;
+/** Bounds the memory of a load that only writes. */
+const UNREAD_MAX = 10_000;
 
 export interface RequestSetting {
   readonly clock: Clock;
@@ -74,8 +76,9 @@ export class RequestLoad {
   readonly #acknowledged: Write[] = [];
   readonly #senders: HttpSender[] = [];
   readonly #renewalsBefore: number;
-  /** The write that `readEndpoint` looks for. */
-  #latest: Write | null = null;
+  /** The unchecked writes that `readEndpoint` has yet to read, and those that it has read. */
+  readonly #unread: Write[] = [];
+  readonly #read: Write[] = [];
   #readyMs = 0;
   #isClosed = false;
 
@@ -129,20 +132,30 @@ export class RequestLoad {
       if (isChecked) this.#sent.push(id);
       const { failure, picked, missing, doubt } = await this.#reader.application.write(via, id);
       if (failure !== null) return failure;
-      this.#latest = { id, picked, missing, doubt };
-      if (isChecked) this.#acknowledged.push(this.#latest);
+      const write = { id, picked, missing, doubt };
+      if (isChecked) this.#acknowledged.push(write);
+      else if (this.#unread.push(write) > UNREAD_MAX) this.#unread.shift();
       return { kind: "ok", value: null };
     });
   }
 
-  /** Each call sends the file's read for the latest write of `endpoint`, to time it. */
+  hasUnreadWrite(): boolean {
+    return this.#unread.length > 0;
+  }
+
+  /**
+   * Each call sends the file's read for another write of `endpoint`, to time it. A cache would hide
+   * the statements of a repeated read. Without an unread write, it takes the one read longest ago.
+   */
   readEndpoint(cluster: Endpoint): Endpoint {
     return requestEndpoint(cluster, async (via) => {
       const { application } = this.#reader;
       const { read } = application.file;
-      if (read === undefined || this.#latest === null)
+      const write = this.#unread.pop() ?? this.#read.shift();
+      if (read === undefined || write === undefined)
         return { kind: "fail", error: "there is no write to read" };
-      const { failure } = await application.read(via, read, this.#latest);
+      this.#read.push(write);
+      const { failure } = await application.read(via, read, write);
       return failure ?? { kind: "ok", value: null };
     });
   }

@@ -11,19 +11,14 @@ import type {
   Placement,
   Point,
 } from "../../../../reports/limits/curves.ts";
-import {
-  type LatencyMetric,
-  meanOf,
-  nameOf,
-  type Objective,
-} from "../../../../reports/limits/objective.ts";
-import { askedRtt, type Count, type Sweep } from "../../../../reports/limits/sweep.ts";
+import { meanOf, nameOf, type Objective } from "../../../../reports/limits/objective.ts";
+import { askedRtt, type Sweep } from "../../../../reports/limits/sweep.ts";
 import { merge } from "./cases.ts";
 import { answerFor, ofRequirement } from "./decision.ts";
 import { requestBytesOf } from "./estimate.ts";
-import { intervalOf, round } from "./figure.ts";
+import { added, intervalOf, round } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
-import { extraTrips, wholeTrips } from "./round-trips.ts";
+import { extraTrips, tripsAt, wholeTrips } from "./round-trips.ts";
 
 /** A request's round trips from the other site, and how many of them it has gained. */
 type Trips = Readonly<Record<"all" | "gained", Interval>>;
@@ -61,7 +56,9 @@ export function afterFailoverOf(
     metric: worst?.metric ?? cost.metric,
     estimate: worst === undefined ? farther(totalOf(cost), request) : worst.estimate,
     answer: worst?.answer ?? "undecided",
-    limitRttMs: Number.isFinite(limitMs) ? limitMs : null,
+    limitRttMs: Number.isFinite(limitMs)
+      ? Math.min(limitMs, sweep.basis?.rttMaxMs ?? limitMs)
+      : null,
   };
 }
 
@@ -81,12 +78,11 @@ function tripsOf(level: number, cost: Cost, sweep: Sweep): Trips | undefined {
   const { counts, countFromOtherSite } = points.find((point) => point.countFromOtherSite) ?? {};
   if (counts?.request === undefined || countFromOtherSite === undefined) return undefined;
   const all = tripsAt(cost.metric, countFromOtherSite);
-  return { all, gained: shifted(all, -tripsAt(cost.metric, counts.request).value) };
-}
-
-/** A workload's requests differ, and its slower ones may have more statements. */
-export function tripsAt(metric: LatencyMetric, count: Count): Interval {
-  return shifted(intervalOf(wholeTrips([count])), round(extraTrips([count], metric).value, 1));
+  // Slow requests that the count has hardly seen may still set the percentile.
+  const { high } = intervalOf(
+    added(wholeTrips([countFromOtherSite]), extraTrips([countFromOtherSite], cost.metric)),
+  );
+  return { all, gained: shifted({ ...all, high }, -tripsAt(cost.metric, counts.request).value) };
 }
 
 function shifted({ value, low, high }: Interval, by: number): Interval {
@@ -119,7 +115,9 @@ function judged(objective: Objective, request: Request): Judged | null {
   const own = estimates[nameOf(metric)];
   if (metric.kind === "request" && "percentile" in metric) {
     const estimate = farther(own, request);
-    const isStraight = isUnloaded(sweep) && estimate !== null;
+    // Only a described request is known to take the same round trips every time.
+    const isFixed = (sweep.basis?.operations ?? sweep.basis?.batch) !== undefined;
+    const isStraight = isFixed && isUnloaded(sweep) && estimate !== null;
     const limitRttMs = isStraight ? reachOf(estimate, trips.all, cost.rttMs, objective) : null;
     return { ...judgedTime(estimate, objective, cost), metric, limitRttMs };
   }
@@ -153,13 +151,13 @@ function judgedTime(estimate: Estimate | null, objective: Objective, cost: Cost)
 }
 
 /** Without queues and lost packets, a latency is a straight line in the round trip. */
-export function isUnloaded({ basis, wan }: Sweep): boolean {
+function isUnloaded({ basis, wan }: Sweep): boolean {
   const { rate, clients = 1 } = basis?.load ?? {};
   return rate === undefined && clients === 1 && (wan?.lossPercent ?? 0) === 0;
 }
 
 /** Where that line, at the top of its interval, reaches the bound. Null if it never does. */
-export function reachOf(
+function reachOf(
   { high }: Interval,
   trips: Interval,
   rttMs: number,

@@ -129,7 +129,10 @@ function ofLatency(bound: number, { point, sweep, cost }: Case): Explanation {
     return ["requests that failed", "Lower the rate, or see the application's log"];
   const ofLink = cost && ofBandwidth(bound, cost);
   if (ofLink) return ofLink;
-  if (!cost?.baseMs || isPlain === true || cost.baseMs.value + cost.distanceMs.value >= bound) {
+  // On a clean link, only round trips slow an application's one client, however many the count saw.
+  const isOnlyTrips =
+    isPlain ?? (sweep.application && !sweep.isImpaired && !openLoop && !sweep.wan?.bytesPerSecond);
+  if (!cost?.baseMs || isOnlyTrips === true || cost.baseMs.value + cost.distanceMs.value >= bound) {
     const fewer =
       point.level === 3 || point.isAfterFailover ? "send fewer statements" : "commit less often";
     return [

@@ -3,10 +3,11 @@
  * machine's own time is the same on both, so the result holds on any machine.
  */
 import { mean, sum } from "simple-statistics";
+import type { Interval } from "../../../../reports/limits/curves.ts";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import type { Basis, Count, Measurement } from "../../../../reports/limits/sweep.ts";
 import { estimatePercentile } from "./confidence.ts";
-import { added, between, exact, type Figure } from "./figure.ts";
+import { added, between, exact, type Figure, intervalOf, round } from "./figure.ts";
 
 /** A busy machine hardly moves the lower quartile. */
 export const QUARTILE = 0.25;
@@ -75,6 +76,11 @@ export function extraTrips(
   const low = Math.max(0, at("farMs", atLeast) - at("nearMs", atMost));
   const high = at("farMs", atMost);
   return between(exact(value), "close", low, high);
+}
+
+/** A workload's requests differ, and its slower ones may have more statements. */
+export function tripsAt(metric: LatencyMetric, count: Count): Interval {
+  return intervalOf(added(wholeTrips([count]), exact(round(extraTrips([count], metric).value, 1))));
 }
 
 /** Of the sum of one independent draw from each list of whole numbers. */

@@ -62,7 +62,14 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
   const file = requests.open({ clock: rig.clientClock, target, options: workload.options });
   await file.prove(client.application.startMs, experiment.onStep).finally(() => file.close());
   const write = sourceOf(file.endpoint(endpoint));
-  return requests.hasRead() ? { write, read: sourceOf(file.readEndpoint(endpoint)) } : { write };
+  if (!requests.hasRead()) return { write };
+  const writeOnce = async (): Promise<void> => {
+    const writer = write.seat.dial({});
+    await new Promise((done) => writer.invoke(PING.f, [], done));
+    writer.close();
+  };
+  const prepare = () => (file.hasUnreadWrite() ? null : writeOnce());
+  return { write, read: { ...sourceOf(file.readEndpoint(endpoint)), prepare } };
 }
 
 /** @throws Incomplete if the requests still fail after `patienceMs` */

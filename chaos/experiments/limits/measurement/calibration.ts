@@ -1,53 +1,29 @@
-/**
- * Takes the two measurements that separate distance from the machine's own time: the count of a
- * request's round trips, and its latency without distance.
- */
+/** Times a load on other links than the point's own, to separate distance from the machine's time. */
 
-import { median } from "simple-statistics";
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import { usesRealSites } from "../../../../harness/record/beds.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
 import { siteOf } from "../../../../harness/rig/sites.ts";
 import type { Timed } from "../../../../reports/limits/objective.ts";
-import {
-  type Count,
-  FAILED_REQUEST_MS,
-  type Measurement,
-} from "../../../../reports/limits/sweep.ts";
-import { samplesToBound } from "../decision/confidence.ts";
+import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { samplesNeeded } from "../decision/samples.ts";
 import { unitOf } from "../load/load.ts";
 import { offeredBy } from "../load/workload.ts";
 import { Backlogged } from "./clients.ts";
 import { impaired, linksBetweenSites } from "./conditions.ts";
 import type { Experiment } from "./experiment.ts";
-import { countFailovers } from "./failovers.ts";
 import { singlesOf } from "./latency.ts";
 import { strideOf, thinned } from "./looks.ts";
-import { untilRedundant } from "./site-loss.ts";
 import { closedLoopOptions, sampledClientsOf } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
 import type { RequestSource } from "./workload-requests.ts";
 
-/** The round trip that a count adds first. It outlasts a local flush, which could hide a trip. */
-export const NEAR_MS = 10;
-/**
- * How much longer the far link is. The step dwarfs a machine's noise, and stays within the failure
- * timeout. A slow request may have hundreds of round trips, and would time out with the usual step.
- */
-const STEP = { usualMs: 40, slowMs: 10, slowFromMs: 500 } as const;
-/**
- * The links take turns, so that a change in the machine's speed affects both alike. A turn of slow
- * requests ends after `ms`, with at least `fewest`.
- */
-const TURNS = { count: 4, near: 24, far: 16, fewest: 4, ms: 1_250 } as const;
-/** Occasional extra round trips are looked for down to this percentile, unless `--samples` is given. */
-const EXTRA_TRIPS_PERCENTILE = 99;
 const REFERENCE = { fewest: 100, openLoopSeconds: 1, shareOfTime: 1 / 3 } as const;
 
 /** A longer link is built up in such steps, or its first silence would look like a cut. */
-const RAMP_MS = 150;
+export const RAMP_MS = 150;
+const SETTLE_MS = 40;
 
 /** A machine wakes no slower after a longer wait than this. */
 const IDLE_MAX_MS = 10;
@@ -71,7 +47,7 @@ export function isPlain(experiment: Experiment): boolean {
 }
 
 /** The kinds that the answer is about. Simulated time is cheap, so there `--from` gets all. */
-function kindsOf({
+export function kindsOf({
   objectives = [],
   request,
   workload,
@@ -87,92 +63,10 @@ function kindsOf({
 }
 
 /** Whether this cluster's own time is taken out of its samples, which takes more of them. */
-function isBaseReplaced({ basis }: Experiment): boolean {
+export function isBaseReplaced({ basis }: Experiment): boolean {
   return (
     basis?.source === "calculated" || (basis?.source === "measured" && basis.stated !== undefined)
   );
-}
-
-/** Undefined if the requests fail on the far link, or the cluster twice loses its redundancy. */
-export async function countRoundTrips(
-  experiment: Experiment,
-  requests: RequestSource | null,
-): Promise<Measurement["counts"]> {
-  const { bed, session, request } = experiment;
-  const kinds = new Set(
-    kindsOf(experiment).flatMap((kind) =>
-      kind === "request" ? (request?.operations ?? kind) : kind,
-    ),
-  );
-  experiment.onStep?.("counting round trips");
-  for (let attempt = 0; attempt < 2; attempt += 1) {
-    const began = bed.rig.now();
-    const counts: Measurement["counts"] = {};
-    for (const kind of kinds)
-      counts[kind] = await countKind(experiment, sourceOf(experiment, kind, requests));
-    const hasFailures = Object.values(counts).some(
-      ({ farMs }) => median(farMs) >= FAILED_REQUEST_MS,
-    );
-    if (hasFailures) return undefined;
-    if (countFailovers(bed.rig, began) === 0) return counts;
-    await untilRedundant(session, "a false failover");
-  }
-  return undefined;
-}
-
-async function countKind(experiment: Experiment, source: Source): Promise<Count> {
-  const {
-    bed,
-    session,
-    samples,
-    isAdaptive,
-    objectives = [],
-    samplingEndsAt = Infinity,
-  } = experiment;
-  const rttMs = 2 * session.plan.topology.linkDelayMs;
-  const percentiles = objectives.map(({ metric }) =>
-    "percentile" in metric ? metric.percentile : 0,
-  );
-  const highest = Math.min(EXTRA_TRIPS_PERCENTILE, Math.max(0, ...percentiles));
-  const forTail = isAdaptive === true ? samplesToBound(highest / 100) : samples;
-  const hasTail = isPlain(experiment) && isBaseReplaced(experiment);
-  const farCount = Math.max(TURNS.far, hasTail ? Math.ceil(forTail / TURNS.count) : 0);
-  // `--samples` must be able to narrow the noise on the near link too.
-  const nearCount =
-    isAdaptive === true ? TURNS.near : 2 * Math.ceil(Math.max(TURNS.near, farCount) / 2);
-  const timeAt = (addedMs: number, count: number): Promise<number[]> => {
-    const endsAt = hasTail ? Infinity : bed.rig.now() + 1_000 * TURNS.ms;
-    const isOver = (taken: number): boolean =>
-      taken >= TURNS.fewest && (bed.rig.now() > endsAt || Date.now() > samplingEndsAt);
-    return withAddedRtt(experiment, addedMs, () => time(experiment, source, { count, isOver }));
-  };
-  const nearMs = await timeAt(NEAR_MS, nearCount / 2);
-  const stepMs = Math.min(...nearMs) < STEP.slowFromMs ? STEP.usualMs : STEP.slowMs;
-  const farMs: number[] = [];
-  // The simulator's speed does not change, so fixed operations need one turn there.
-  const turns = bed.isRealTime || experiment.workload !== undefined ? TURNS.count : 1;
-  for (let turn = 1; turn <= turns; turn += 1) {
-    farMs.push(...(await timeAt(NEAR_MS + stepMs, farCount)));
-    nearMs.push(...(await timeAt(NEAR_MS, turn === turns ? nearCount / 2 : nearCount)));
-  }
-  return { nearRttMs: rttMs + NEAR_MS, farRttMs: rttMs + NEAR_MS + stepMs, nearMs, farMs };
-}
-
-/** Counts a workload's round trips from the standby's site. A failover leaves its clients like that. */
-export async function countFromOtherSite(
-  experiment: Experiment,
-  requests: RequestSource | null,
-): Promise<Count | undefined> {
-  const seat = experiment.countsFromOtherSite === true ? requests?.otherSeat : undefined;
-  if (requests === null || seat === undefined) return undefined;
-  experiment.onStep?.("counting round trips from the other site");
-  const { bed, session } = experiment;
-  const began = bed.rig.now();
-  const count = await countKind(experiment, { seat, next: () => requests.next() });
-  if (countFailovers(bed.rig, began) === 0)
-    return median(count.farMs) < FAILED_REQUEST_MS ? count : undefined;
-  await untilRedundant(session, "a false failover");
-  return undefined;
 }
 
 /** Undefined where the estimate does not need it, and on real sites, which cannot be moved. */
@@ -264,7 +158,11 @@ export async function inOnePlace<Result>(
 
 export type Source = Pick<RequestSource, "seat" | "next">;
 
-function sourceOf(experiment: Experiment, kind: Timed, requests: RequestSource | null): Source {
+export function sourceOf(
+  experiment: Experiment,
+  kind: Timed,
+  requests: RequestSource | null,
+): Source {
   return kind === "request" && requests !== null
     ? requests
     : singlesOf(experiment, kind === "read" ? "read" : "write");
@@ -327,9 +225,7 @@ export async function withAddedRtt<Result>(
   await rig.delay(links, { ...rest, latencyMs: addedMs / 2 }, "both");
   try {
     // Bytes that left on a longer link would hold up the first requests.
-    await rig.until(
-      rig.now() + 1_000 * Math.ceil(session.plan.topology.linkDelayMs + STEP.usualMs),
-    );
+    await rig.until(rig.now() + 1_000 * Math.ceil(session.plan.topology.linkDelayMs + SETTLE_MS));
     return await work();
   } finally {
     await rig.undelay(links);

@@ -47,6 +47,7 @@ type Sampling = Pick<
   | "workload"
   | "samplingEndsAt"
   | "firstLook"
+  | "isTriedLimit"
 > & {
   readonly bed: { readonly isRealTime: boolean };
 };
@@ -67,6 +68,7 @@ export function nextLook(
     basis,
     samplingEndsAt,
     firstLook = FIRST_LOOK,
+    isTriedLimit,
   }: Sampling,
   point: Measurement,
   kind: Timed,
@@ -90,11 +92,14 @@ export function nextLook(
   if (judgements.every(({ answer }) => answer === "no")) return null;
   // Simulated time is cheap, so there a point takes its usual samples before it may pass.
   if (!bed.isRealTime && taken < samples) return samples;
-  if (judgements.some(({ answer }) => answer === "no")) return taken < samples ? samples : null;
+  if (judgements.some(({ answer }) => answer === "no"))
+    return taken < samples && !isTriedLimit ? samples : null;
   const isTooFew = own.some(({ metric }) =>
     "percentile" in metric ? taken < samplesToBound(metric.percentile / 100) : taken < samples,
   );
   if (!isTooFew && !judgements.some(({ doubt }) => SAMPLED.includes(doubt))) return null;
+  if (!isTooFew && isTriedLimit && judgements.some(({ margin }) => margin !== null && margin < 0))
+    return null;
   const least = Math.max(firstLook, samplesWanted(point, own));
   const usual = samples * IN_RANGE[bed.isRealTime ? "real" : "simulated"];
   const most = isAsked === true ? OPERATIONS_MAX / (request?.operations.length ?? 1) : usual;

@@ -15,16 +15,10 @@ import { isLinkFull } from "../decision/capacity.ts";
 import { RECORD_BYTES, unitOf } from "../load/load.ts";
 import { offeredBy } from "../load/workload.ts";
 import type { Trial } from "../question/method.ts";
-import {
-  countFromOtherSite,
-  countRoundTrips,
-  inOnePlace,
-  isPlain,
-  timeEachPartOfLink,
-  timeWithoutDistance,
-} from "./calibration.ts";
+import { inOnePlace, isPlain, timeEachPartOfLink, timeWithoutDistance } from "./calibration.ts";
 import { Incomplete } from "./clients.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
+import { countFromOtherSite, countRoundTrips } from "./count.ts";
 import type { Experiment } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
 import { measureOperations, measureRequests, prepareRequests, writesOf } from "./latency.ts";

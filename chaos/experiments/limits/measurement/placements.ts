@@ -4,14 +4,18 @@
  */
 
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
+import { assumedDistance } from "../../../../harness/rig/sites.ts";
 import { applicationSiteOf } from "../../../../harness/systems/vm/guests/service/application.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
-import { samplesNeeded } from "../decision/samples.ts";
-import { countRequest } from "./application-count.ts";
+import { describeTime } from "../../../../reports/limits/units.ts";
+import { unroundedTrips } from "../decision/round-trips.ts";
+import { samplesNeeded, samplesWanted } from "../decision/samples.ts";
+import { triedLimitOf } from "../decision/tried-limit.ts";
 import { type ApplicationRequests, openApplication, warmUp } from "./application-requests.ts";
-import { timeWithoutDistance } from "./calibration.ts";
+import { RAMP_MS, timeWithoutDistance } from "./calibration.ts";
 import { Incomplete } from "./clients.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
+import { countRequest, type Turns } from "./count.ts";
 import type { Experiment } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
 import { measureRequests } from "./latency.ts";
@@ -19,6 +23,7 @@ import { emptyPoint } from "./measure-point.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
 import { addFigures } from "./point-checks.ts";
 import { loseActiveSite, untilRedundant } from "./site-loss.ts";
+import { unlessStalled } from "./stalls.ts";
 import { linkRoundTrip, watchedBy } from "./watched.ts";
 import type { RequestSource } from "./workload-requests.ts";
 
@@ -37,6 +42,13 @@ const SHARES = { beside: 0.4, count: 0.5 } as const;
 const FIRST_LOOK = 20;
 /** The application has served the failover's clients by then, or has failed that check. */
 const SERVED_WITHIN_MS = 5_000;
+/** The count only has to show a quick request's round trips, since the limit is tried. */
+const TURNS: Turns = { fewest: 1, most: 12, near: 12, far: 12, ms: 1_250 };
+/** The most links that are tried for one placement's limit. */
+export const TRIES_MAX = 8;
+
+/** This machine has stalled a host, so that a placement could not be measured. */
+class Stalled extends Incomplete {}
 
 /**
  * Runs the experiment and ends its session.
@@ -61,6 +73,8 @@ export async function measurePlacements(
       () => true,
       (error: unknown) => {
         if (!(error instanceof Incomplete)) throw error;
+        if (error instanceof Stalled && checks.incomplete === null)
+          checks.overload = ["a host stalled"];
         checks.incomplete ??= error.message;
         return false;
       },
@@ -72,12 +86,16 @@ export async function measurePlacements(
   onStep?.("crashing the active host, then checking the data");
   const site = applicationSiteOf(session.plan.topology);
   const hasMoved = await unlessIncomplete(
-    impaired(experiment, () => loseActiveSite(session, "restart-host", site)),
+    impaired(experiment, async () => {
+      await requirePlacement(experiment, false);
+      await loseActiveSite(session, "restart-host", site);
+    }),
   );
   const run = await session.judge("redundant", async () => {
     if (hasMoved) await place(whole, true);
   });
   addFigures(checks, run, session, 0);
+  if (run.starved !== undefined) checks.overload.push(run.starved);
   // The timeouts were chosen for the count's long links, so this is not the user's downtime.
   checks.downtimeMs = null;
   return series;
@@ -103,6 +121,7 @@ async function measurePlacement(
 ): Promise<void> {
   const { requests, isAfterFailover } = placement;
   const where = isAfterFailover ? "after the failover" : "beside the database";
+  const measured: Measured[] = [];
   for (const request of ["write", "read"] as const) {
     const source = requests[request];
     if (source === undefined) continue;
@@ -112,7 +131,90 @@ async function measurePlacement(
     const onStep = (line: string): void => experiment.onStep?.(`${request}s ${where}: ${line}`);
     const own = { ...within(experiment, isFirstOfTwo ? 0.6 : 1), onStep };
     await measureSeries(own, placement, source, series);
+    measured.push({ source, points: series.measurements, onStep });
   }
+  if (placement.stretch === undefined) await tryLimit(experiment, placement, measured);
+}
+
+interface Measured extends Pick<Experiment, "onStep"> {
+  readonly source: RequestSource;
+  readonly points: Measurement[];
+}
+
+/** The sampling of a link that is tried as the limit. */
+export function samplingOfTry(
+  point: Measurement,
+  { objectives = [] }: Pick<Experiment, "objectives">,
+) {
+  const samples = Math.max(100, 2 * samplesWanted(point, objectives));
+  return { samples, isAdaptive: true, isAsked: false, isTriedLimit: true };
+}
+
+/** Adds points until the limit is one of them, or the time is up. */
+async function tryLimit(
+  experiment: Experiment,
+  placement: Placement,
+  measured: readonly Measured[],
+): Promise<void> {
+  const { session, basis, objectives = [], samplingEndsAt = Infinity } = experiment;
+  const { rttsMs, isAfterFailover } = placement;
+  const requests = measured.map(({ points }) => points);
+  // The limit after a failover is the nearer one, so only that is looked for beyond the question.
+  const canExceed = isAfterFailover && rttsMs.length === 1;
+  const rttMaxMs = Math.max(...rttsMs, canExceed ? assumedDistance(session.plan.topology).peer : 0);
+  for (let tried = 0; tried < TRIES_MAX && Date.now() < samplingEndsAt; tried += 1) {
+    const { next } = triedLimitOf(requests, { objectives, basis, rttMaxMs });
+    const request = next && measured[next.request];
+    const first = request?.points[0];
+    if (!next || !request || !first) return;
+    const { source, points, onStep } = request;
+    const { counts, withoutDistance } = first;
+    const fastestMs = (counts?.request ? unroundedTrips([counts.request]) : 0) * next.rttMs;
+    const neededMs =
+      experiment.rate === undefined ? samplesWanted(first, objectives) * fastestMs : 0;
+    if (Date.now() + neededMs > samplingEndsAt) {
+      onStep?.(`trying the limit would take over ${describeTime(neededMs)}: raise --time-limit`);
+      return;
+    }
+    onStep?.(`trying a round trip of ${describeTime(next.rttMs)}`);
+    const own = { ...experiment, ...samplingOfTry(first, experiment), onStep };
+    const known = {
+      isAfterFailover,
+      counts,
+      ...(withoutDistance && { withoutDistance }),
+      setRttMs: next.rttMs,
+    };
+    try {
+      points.push(await pointAt(own, source, known));
+    } catch (error: unknown) {
+      // The answer stands without its limit.
+      if (error instanceof Incomplete) return;
+      throw error;
+    }
+  }
+}
+
+/** @throws Stalled if a false failover has moved the guest */
+async function requirePlacement({ session }: Experiment, isAfterFailover: boolean): Promise<void> {
+  const { rig, plan } = session;
+  await untilRedundant(session, "the load");
+  const isBeside =
+    rig.resolve("active") === rig.resolve(`site-${applicationSiteOf(plan.topology)}`);
+  if (isBeside === isAfterFailover) throw new Stalled("the guest changed its site without a fault");
+}
+
+/** @throws Stalled after a second stall */
+async function undisturbed<Result>(
+  experiment: Experiment,
+  isAfterFailover: boolean,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const result = await unlessStalled(experiment, async () => {
+    await requirePlacement(experiment, isAfterFailover);
+    return work();
+  });
+  if (result === null) throw new Stalled("the pair twice lost its redundancy without a fault");
+  return result;
 }
 
 async function measureSeries(
@@ -121,15 +223,13 @@ async function measureSeries(
   source: RequestSource,
   series: RequestSeries,
 ): Promise<void> {
-  const { session, bed, basis, rate, impairment } = experiment;
+  const { session, basis, rate, impairment } = experiment;
   const spec = session.plan.topology;
-  await untilRedundant(session, "the load");
-  await warmUp(experiment, source, SERVED_WITHIN_MS);
-  experiment.onStep?.("counting round trips");
-  const began = bed.rig.now();
-  const count = await countRequest(within(experiment, SHARES.count), source);
-  if (countFailovers(bed.rig, began) > 0)
-    throw new Incomplete("the pair lost its redundancy while round trips were counted");
+  const count = await undisturbed(experiment, isAfterFailover, async () => {
+    await warmUp(experiment, source, SERVED_WITHIN_MS);
+    experiment.onStep?.("counting round trips");
+    return countRequest(within(experiment, SHARES.count), source, TURNS);
+  });
   const shared: Partial<Measurement> = { isAfterFailover, counts: count && { request: count } };
   // For one client on a clean link, the count already separates the distance from the rest.
   if ((basis?.stated ?? rate ?? impairment ?? null) !== null)
@@ -144,23 +244,48 @@ async function measureSeries(
   ];
   for (const [index, link] of links.entries()) {
     const own = { ...within(experiment, 1 / (links.length - index)), impairment: link.impairment };
-    const point = { ...emptyPoint(own), ...shared, setRttMs: link.rttMs };
-    await bed.rig.real?.move({ ...spec, linkDelayMs: link.rttMs / 2 });
-    await sampleAt(own, source, point);
-    link.points.push(point);
+    link.points.push(await pointAt(own, source, { ...shared, setRttMs: link.rttMs }));
   }
-  if (rttsMs.length > 1) await bed.rig.real?.move(spec);
+}
+
+/** Moves the links to the point's distance while it is sampled. */
+async function pointAt(
+  experiment: Experiment,
+  source: RequestSource,
+  known: Partial<Measurement> & Pick<Measurement, "setRttMs">,
+): Promise<Measurement> {
+  const {
+    bed: { rig },
+    session,
+    impairment,
+  } = experiment;
+  const spec = session.plan.topology;
+  const { setRttMs, isAfterFailover = false } = known;
+  const sample = () => sampleAt(experiment, source, { ...emptyPoint(experiment), ...known });
+  for (let rttMs = 2 * spec.linkDelayMs + RAMP_MS; rttMs < setRttMs; rttMs += RAMP_MS) {
+    await rig.real?.move({ ...spec, linkDelayMs: rttMs / 2 });
+    await rig.until(rig.now() + 1_000 * rttMs);
+  }
+  await rig.real?.move({ ...spec, linkDelayMs: setRttMs / 2 });
+  try {
+    // On the user's own link, a false failover is a result.
+    return await (impairment === null
+      ? undisturbed(experiment, isAfterFailover, sample)
+      : sample());
+  } finally {
+    if (setRttMs !== 2 * spec.linkDelayMs) await rig.real?.move(spec);
+  }
 }
 
 async function sampleAt(
   experiment: Experiment,
   source: RequestSource,
   point: Measurement,
-): Promise<void> {
+): Promise<Measurement> {
   const { rig } = experiment.bed;
   const machine = new MachineWatch();
   const began = rig.now();
-  point.rttBeforeMs = await linkRoundTrip(experiment, machine);
+  point.rttBeforeMs = await linkRoundTrip(experiment, machine, point.setRttMs);
   point.rttAfterMs = point.rttBeforeMs;
   try {
     const watched = watchedBy(machine, experiment, point);
@@ -170,6 +295,7 @@ async function sampleAt(
     point.incomplete = error.message;
   }
   point.falseFailovers = countFailovers(rig, began);
-  point.rttAfterMs = await linkRoundTrip(experiment, machine);
+  point.rttAfterMs = await linkRoundTrip(experiment, machine, point.setRttMs);
   point.overload = machine.overload(driftOf(point, rig.bed));
+  return point;
 }

@@ -37,6 +37,8 @@ export interface TimedOptions {
   readonly thinkMs?: (() => number) | undefined;
   /** Asked before each request of a closed loop, which waits for the promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
+  /** The same, for the source of the requests. It comes first. */
+  prepare?(): Promise<void> | null;
   /** Asked after each request. Once it is true, `runTo` returns early. */
   readonly isOver?: () => boolean;
 }
@@ -154,7 +156,7 @@ export class TimedRequests {
   #closedLoop(count: number): void {
     if (this.#started >= count || this.#isOver) return;
     const start = (): void => this.#start(this.#rig.now(), () => this.#closedLoop(count));
-    const paused = this.#options.pause?.() ?? null;
+    const paused = this.#options.prepare?.() ?? this.#options.pause?.() ?? null;
     const thinkUs = Math.round(1_000 * (this.#options.thinkMs?.() ?? 0));
     if (paused !== null) void paused.then(start);
     else if (thinkUs > 0) this.#rig.clientClock.after(thinkUs, start);

@@ -26,6 +26,8 @@ export interface RequestSource {
   /** To perform once, before the requests. */
   readonly setUp: Chain;
   next(): Chain;
+  /** Untimed work that the next request of a closed loop needs. Null if there is none. */
+  prepare?(): Promise<void> | null;
   /** @throws HarnessError BAD_SCENARIO if the workload has broken its contract */
   throwIfMisused?(): void;
 }

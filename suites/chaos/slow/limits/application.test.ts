@@ -1,7 +1,7 @@
 /** The method of `faultline limits` for a whole application, on made-up latencies. */
 import t from "tap";
 import { findingsOf } from "../../../../chaos/experiments/limits/decision/findings.ts";
-import { chooseStep } from "../../../../chaos/experiments/limits/measurement/application-count.ts";
+import { chooseStep } from "../../../../chaos/experiments/limits/measurement/count.ts";
 import {
   requireApplicationQuestion,
   withRoomToCount,
@@ -61,12 +61,15 @@ await t.test("the answer is that of the worse placement, and the headline has bo
     ["round trips of a write", "2", "10"],
     ["round trips of a read", "0", "4"],
     ["request p95, estimated", "30 ms", "70 ms"],
-    ["limit", "20 ms round trip", "4 ms round trip"],
+    ["limit", "5 ms or more", "not known"],
   ]);
   t.match(reasonsOf(missed)[0], /for writes after a failover.*send fewer statements/);
+  t.match(reasonsOf(missed)[0], "protect the application too (--guest ./compose.yml,");
+  const [tight] = reasonsOf(judged(applicationAt([5]), "request p95 < 33ms"));
+  t.notMatch(tight, "protect the application", "the clients' own round trip would miss it");
   t.has(judged(applicationAt([5]), "request p95 < 100ms").curves[0]?.decision, {
     answer: "yes",
-    holdsUpToRttMs: 8,
+    holdsUpToRttMs: 5,
   });
 });
 
@@ -102,11 +105,42 @@ await t.test("a range has the limit of each placement", async (t) => {
   t.equal(findings.curves[0]?.planRttMs, 4);
 });
 
+await t.test("data that was not checked leaves a distance and a range undecided", async (t) => {
+  for (const rttsMs of [[5], [0, 5]]) {
+    const sweep = applicationAt(rttsMs);
+    const incomplete = "mirror could not be checked: no write reached the disk";
+    Object.assign(sweep.measurements[0] ?? {}, { incomplete, isUnchecked: true });
+    const findings = judged(sweep, "request p95 < 1s");
+    t.notMatch(answerOf(findings), /yes|passes/);
+    t.match(reasonsOf(findings)[0], incomplete);
+    t.notMatch(reasonsOf(findings)[0], "idle machine");
+    t.has(
+      findings.curves[0],
+      rttsMs.length > 1 ? { outcome: "unknown" } : { decision: { answer: "undecided" } },
+    );
+  }
+});
+
+await t.test("requests that never reach the guest get no answer", async (t) => {
+  for (const rttsMs of [[5], [0, 5]]) {
+    const { measurements } = seriesOf("write", false, 0, rttsMs);
+    const application = { site: "a", series: [seriesOf("write", true, 0, rttsMs)] };
+    for (const objective of ["request p95 < 1s", "request p95 < 1ms"]) {
+      const findings = judged({ ...applicationAt(rttsMs), measurements, application }, objective);
+      t.match(answerOf(findings), /: undecided|has no answer/);
+      t.match(reasonsOf(findings)[0], "never reached the guest");
+      t.equal(findings.curves[0]?.afterFailover?.limitRttMs, null);
+    }
+  }
+});
+
 await t.test("the count's link grows with the noise, and shrinks with the trips", async (t) => {
   const stepFor = (trips: number, noiseMs: number): Promise<number> =>
-    chooseStep([1_000, 1_000 + noiseMs, 1_000 + noiseMs], 400, async (stepMs) => [
-      1_000 + trips * stepMs,
-    ]);
+    chooseStep(
+      [400, 400 + noiseMs, 400 + noiseMs].map((ms) => ms + 10 * trips),
+      400,
+      async (stepMs) => [400 + trips * (10 + stepMs)],
+    );
   t.equal(await stepFor(3, 2), 40);
   t.equal(await stepFor(3, 300), 400);
   const stepMs = await stepFor(107, 300);
