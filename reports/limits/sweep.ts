@@ -160,6 +160,8 @@ const samplesSchema = v.object({
   isPlain: v.optional(v.boolean()),
   /** The application has stayed at its site, and its database runs at the other. */
   isAfterFailover: v.optional(v.boolean()),
+  /** This link was tried as an application's limit. */
+  isTriedLimit: v.optional(v.boolean()),
   /** Set with `--rate`. It applies to the requests, or without them to the writes and reads. */
   openLoop: v.optional(
     v.object({

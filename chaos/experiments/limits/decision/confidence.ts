@@ -39,17 +39,23 @@ export function samplesToBound(share: number): number {
  * @param samples in the order in which they started; not empty
  * @param known.overlap how many samples one stall can delay, even if none was seen
  * @param known.bound the value that the percentile will be compared with
+ * @param known.isOnlyBound only the samples above that value can form a burst
  */
 export function estimatePercentile(
   samples: readonly number[],
   share: number,
-  known: { readonly overlap?: number; readonly bound?: number } = {},
+  known: {
+    readonly overlap?: number;
+    readonly bound?: number;
+    readonly isOnlyBound?: boolean;
+  } = {},
 ): Estimate {
   const sorted = sortedOf(samples);
   const at = (rank: number): number =>
     sorted[Math.max(0, Math.ceil(Number((rank * sorted.length).toFixed(9))) - 1)] ?? Number.NaN;
   const { overlap = 1, bound = Infinity } = known;
-  const inTail = [share, (1 + share) / 2].map((rank) => burstSize(samples, at(rank)));
+  const ranks = known.isOnlyBound === true ? [] : [share, (1 + share) / 2];
+  const inTail = ranks.map((rank) => burstSize(samples, at(rank)));
   const bursts = [burstSize(samples, bound), ...inTail.filter((size) => size > CHANCE_BURST)];
   const count = Math.max(1, Math.floor(samples.length / Math.max(1, overlap, ...bursts)));
   const above = fewestHits(count, 1 - share);

@@ -97,7 +97,10 @@ export function sampledLatency(
   const fastestMs = sortedOf(ms)[0] ?? 0;
   const { bound = Infinity, trips = setRttMs === 0 ? 0 : (usualMs - ownMs) / setRttMs } = known;
   const overlap = overlapOf(metric.kind, point);
-  const at = (share: number): Estimate => estimatePercentile(ms, share, { overlap, bound });
+  // A try asks only how many requests miss the bound. Below it, they drift with the machine's speed.
+  const isOnlyBound = point.isTriedLimit === true;
+  const at = (share: number): Estimate =>
+    estimatePercentile(ms, share, { overlap, bound, isOnlyBound });
   let figure = metric.isMean
     ? meanWithLossError(ms, point)
     : withLossError(at, metric.percentile / 100, trips, point);

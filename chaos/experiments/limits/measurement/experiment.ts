@@ -13,8 +13,6 @@ export interface Experiment extends Method {
   readonly samplingEndsAt?: number | undefined;
   /** The samples at which the objectives are first judged, where each one is expensive. */
   readonly firstLook?: number;
-  /** The point tries a limit. A nearer try costs less than the proof that this one misses. */
-  readonly isTriedLimit?: boolean;
   /** Called before each request of a closed loop. The request waits for the returned promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
   /** Watches the machine while samples are taken. */

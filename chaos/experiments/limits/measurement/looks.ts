@@ -47,7 +47,6 @@ type Sampling = Pick<
   | "workload"
   | "samplingEndsAt"
   | "firstLook"
-  | "isTriedLimit"
 > & {
   readonly bed: { readonly isRealTime: boolean };
 };
@@ -68,7 +67,6 @@ export function nextLook(
     basis,
     samplingEndsAt,
     firstLook = FIRST_LOOK,
-    isTriedLimit,
   }: Sampling,
   point: Measurement,
   kind: Timed,
@@ -81,6 +79,8 @@ export function nextLook(
       ? kind === (request === undefined && workload === undefined ? "write" : "request")
       : metric.kind === kind || (metric.kind === "request" && isInBatch),
   );
+  // A nearer try of a limit costs less than the proof that this one misses.
+  const { isTriedLimit = false } = point;
   const steady = Math.ceil(OPEN_LOOP_MIN_S * samplesPerSecond(point));
   if (own.length === 0 || (bed.isRealTime && isOnlyShown(point, kind, basis)))
     return taken === 0 ? Math.max(FEW_SAMPLES, kind === "read" ? 0 : steady) : null;

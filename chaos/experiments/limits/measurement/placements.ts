@@ -3,8 +3,9 @@
  * database first runs at the application's site. A crash of that host then moves it to the other.
  */
 
-import type { LinkDelay } from "../../../../harness/rig/rig.ts";
+import { has, type LinkDelay } from "../../../../harness/rig/rig.ts";
 import { assumedDistance } from "../../../../harness/rig/sites.ts";
+import { bootMsOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { applicationSiteOf } from "../../../../harness/systems/vm/guests/service/application.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
@@ -87,7 +88,7 @@ export async function measurePlacements(
   const site = applicationSiteOf(session.plan.topology);
   const hasMoved = await unlessIncomplete(
     impaired(experiment, async () => {
-      await requirePlacement(experiment, false);
+      await restorePlacement(experiment, false);
       await loseActiveSite(session, "restart-host", site);
     }),
   );
@@ -147,7 +148,7 @@ export function samplingOfTry(
   { objectives = [] }: Pick<Experiment, "objectives">,
 ) {
   const samples = Math.max(100, 2 * samplesWanted(point, objectives));
-  return { samples, isAdaptive: true, isAsked: false, isTriedLimit: true };
+  return { samples, isAdaptive: true, isAsked: false };
 }
 
 /** Adds points until the limit is one of them, or the time is up. */
@@ -183,6 +184,7 @@ async function tryLimit(
       counts,
       ...(withoutDistance && { withoutDistance }),
       setRttMs: next.rttMs,
+      isTriedLimit: true,
     };
     try {
       points.push(await pointAt(own, source, known));
@@ -194,24 +196,43 @@ async function tryLimit(
   }
 }
 
-/** @throws Stalled if a false failover has moved the guest */
-async function requirePlacement({ session }: Experiment, isAfterFailover: boolean): Promise<void> {
+/**
+ * Moves the guest back if a stall has caused a takeover, and returns whether it did.
+ * @throws Stalled if the guest stays at the wrong site
+ */
+async function restorePlacement(
+  { session }: Experiment,
+  isAfterFailover: boolean,
+): Promise<boolean> {
   const { rig, plan } = session;
   await untilRedundant(session, "the load");
-  const isBeside =
-    rig.resolve("active") === rig.resolve(`site-${applicationSiteOf(plan.topology)}`);
-  if (isBeside === isAfterFailover) throw new Stalled("the guest changed its site without a fault");
+  const beside = rig.resolve(`site-${applicationSiteOf(plan.topology)}`);
+  const isPlaced = (): boolean =>
+    rig.hosts().some(({ host, runs }) => runs && (host !== beside) === isAfterFailover);
+  if (isPlaced()) return false;
+  const active = rig.hosts().find(({ runs }) => runs);
+  if (active !== undefined && has(rig, "pair"))
+    await rig.operator(active.host, { op: "switch-over" });
+  if (
+    await rig.waitFor(
+      () => isPlaced() && rig.isRedundant(),
+      rig.now() + 1_000 * bootMsOf(plan.topology),
+    )
+  )
+    return true;
+  throw new Stalled("the guest changed its site without a fault");
 }
 
 /** @throws Stalled after a second stall */
 async function undisturbed<Result>(
   experiment: Experiment,
+  source: RequestSource,
   isAfterFailover: boolean,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const result = await unlessStalled(experiment, async () => {
-    await requirePlacement(experiment, isAfterFailover);
-    return work();
+  const result = await unlessStalled(experiment, work, async () => {
+    if (await restorePlacement(experiment, isAfterFailover))
+      await warmUp(experiment, source, bootMsOf(experiment.session.plan.topology));
   });
   if (result === null) throw new Stalled("the pair twice lost its redundancy without a fault");
   return result;
@@ -225,7 +246,7 @@ async function measureSeries(
 ): Promise<void> {
   const { session, basis, rate, impairment } = experiment;
   const spec = session.plan.topology;
-  const count = await undisturbed(experiment, isAfterFailover, async () => {
+  const count = await undisturbed(experiment, source, isAfterFailover, async () => {
     await warmUp(experiment, source, SERVED_WITHIN_MS);
     experiment.onStep?.("counting round trips");
     return countRequest(within(experiment, SHARES.count), source, TURNS);
@@ -270,7 +291,7 @@ async function pointAt(
   try {
     // On the user's own link, a false failover is a result.
     return await (impairment === null
-      ? undisturbed(experiment, isAfterFailover, sample)
+      ? undisturbed(experiment, source, isAfterFailover, sample)
       : sample());
   } finally {
     if (setRttMs !== 2 * spec.linkDelayMs) await rig.real?.move(spec);

@@ -11,14 +11,17 @@ const ATTEMPTS = 2;
  * On a clean link within the timeouts, only a stalled host makes a cluster lose its redundancy.
  * Requests then go unmirrored or fail, so their times say nothing about the distance.
  *
+ * @param prepare comes before each attempt
  * @returns null after a second stall
  * @throws Incomplete if the work does so without a stall, or the cluster does not recover
  */
 export async function unlessStalled<Result>(
   { bed: { rig }, session, onStep }: Experiment,
   work: () => Promise<Result>,
+  prepare?: () => Promise<void>,
 ): Promise<Result | null> {
   for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
+    await prepare?.();
     const began = rig.now();
     const hasStalled = (): boolean => countFailovers(rig, began) > 0;
     try {

@@ -61,6 +61,7 @@ function ask(write: Request, read: Request, { rttMs, percentile, boundMs }: Ques
     const own = point(setRttMs, {
       setRttMs,
       writesMs: [],
+      isTriedLimit: first !== undefined,
       requests,
       counts: first?.counts ?? { request: count },
     });

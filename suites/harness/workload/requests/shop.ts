@@ -118,6 +118,8 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
   return {
+    load,
+    target,
     history,
     progress,
     nowMs: () => clock.now() / 1_000,
