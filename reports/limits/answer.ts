@@ -46,10 +46,7 @@ export function describeLimits(findings: Findings): string {
     const isRepeated = byFlush !== undefined && index > 0 && limits[index] === limits[0];
     return `${subjectOf(level, findings.sweep)} ${isRepeated ? "does the same" : limits[index]}`;
   });
-  const [condition] = findings.curves.flatMap(({ outcome, obstacle }) =>
-    outcome === "below" ? (obstacle?.condition ?? []) : [],
-  );
-  return `For ${goals}, ${clauses.join("; ")}.${condition === undefined ? "" : ` That is a ${condition}.`}`;
+  return `For ${goals}, ${clauses.join("; ")}.`;
 }
 
 const NO_YES = ", but that is undecided: no measured point is a yes with 95% confidence";

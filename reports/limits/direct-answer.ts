@@ -36,10 +36,13 @@ export function answerOf(findings: Findings): string {
   const { sweep, curves, recovery, objectives } = findings;
   const where = describeAsGiven(Math.max(0, ...sweep.rttsMs), sweep);
   const copy = recovery?.decision ? conditionOf(recovery.decision) : undefined;
+  const [condition] = curves.flatMap((curve) => curve.condition ?? []);
   if (askedRtt(sweep) === null && curves.length > 0)
     return (
       describeLimits(findings) +
-      (curves[0]?.condition === undefined ? "" : ` For this recording: ${curves[0].condition}.`) +
+      (condition === undefined
+        ? ""
+        : ` For this ${sweep.recording ? "recording" : "range"}: ${condition}.`) +
       (copy === undefined ? "" : ` A recovery site at ${where}: ${copy}.`)
     );
   const [only = "undecided", other] = new Set([...curves.map(headlineOf), ...(copy ? [copy] : [])]);

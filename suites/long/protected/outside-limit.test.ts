@@ -1,6 +1,7 @@
 /** A client outside Faultline times an application on a live cluster, at the limit of `limits`. */
 import { quantile } from "simple-statistics";
 import t from "tap";
+import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
 import { faultline } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import {
@@ -28,7 +29,15 @@ createServer(`;
 async function p95AfterFailover(stack: ProtectedStack, miles: number): Promise<number> {
   stack.env["FAULTLINE_DISTANCE"] = `${miles}mi`;
   await stack.up();
-  if ((await stack.redundant()) === "a") await stack.faultline("switch-over");
+  if ((await stack.redundant()) === "a") {
+    await stack.compose("kill host-a");
+    await eventually(
+      async () =>
+        (JSON.parse(await stack.faultline("status --json")) as ClusterStatus).vms?.[0]?.active ===
+        "b",
+    );
+    await stack.up();
+  }
   await eventually(async () => (await stack.redundant()) === "b");
   const entries = `http://127.0.0.1:${await stack.port("app", 8_080)}/entries`;
   const sign = async (): Promise<number> => {

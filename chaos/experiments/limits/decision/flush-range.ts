@@ -60,7 +60,12 @@ export function curveAcrossFlushes(
     const obstacle =
       fast.obstacle && isNoOpen ? openFlush(fast.obstacle, question) : (fast.obstacle ?? doubt);
     // A planner builds on the slower disks' limit, so the parts are shown there.
-    return { ...both, ...(slow.cost && { cost: slow.cost }), ...(obstacle && { obstacle }) };
+    return {
+      ...both,
+      ...(slow.cost && { cost: slow.cost }),
+      ...(obstacle && { obstacle }),
+      ...(isNoOpen && obstacle?.condition && { condition: obstacle.condition }),
+    };
   }
   const answers = Object.entries(fast.answers ?? {}).map(([name, answer]) => [
     name,

@@ -5,8 +5,10 @@
 
 import { has, type LinkDelay } from "../../../../harness/rig/rig.ts";
 import { assumedDistance } from "../../../../harness/rig/sites.ts";
-import { bootMsOf } from "../../../../harness/systems/vm/guests/registry.ts";
-import { applicationSiteOf } from "../../../../harness/systems/vm/guests/service/application.ts";
+import {
+  applicationSiteOf,
+  limitsOfApplication,
+} from "../../../../harness/systems/vm/guests/service/application.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
 import { unroundedTrips } from "../decision/round-trips.ts";
@@ -216,7 +218,7 @@ async function restorePlacement(
   if (
     await rig.waitFor(
       () => isPlaced() && rig.isRedundant(),
-      rig.now() + 1_000 * bootMsOf(plan.topology),
+      rig.now() + 1_000 * limitsOfApplication(plan.topology.options).startMs,
     )
   )
     return true;
@@ -232,7 +234,11 @@ async function undisturbed<Result>(
 ): Promise<Result> {
   const result = await unlessStalled(experiment, work, async () => {
     if (await restorePlacement(experiment, isAfterFailover))
-      await warmUp(experiment, source, bootMsOf(experiment.session.plan.topology));
+      await warmUp(
+        experiment,
+        source,
+        limitsOfApplication(experiment.session.plan.topology.options).startMs,
+      );
   });
   if (result === null) throw new Stalled("the pair twice lost its redundancy without a fault");
   return result;
