@@ -268,7 +268,7 @@ export interface Curve {
   };
   /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
   readonly obstacle?: Judgement;
-  /** For a range: what its result assumes about a recording, at every distance. */
+  /** For a range: what its result assumes about a recording or the disks, at every distance. */
   readonly condition?: string;
   /** If the flush time is unknown: the curves of the fastest and the slowest, which this combines. */
   readonly byFlush?: readonly [fast: FlushEnd, slow: FlushEnd];

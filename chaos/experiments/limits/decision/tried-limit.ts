@@ -15,9 +15,11 @@ import { decide, judge, unmetRequirement } from "./decision.ts";
 import { tripsAt, wholeTrips } from "./round-trips.ts";
 
 /** Shares of the estimated limit. A try at the limit itself would never get a yes. */
-const AIM = { least: 0.9, most: 0.96, afterDoubt: 0.85 } as const;
+const AIM = { least: 0.9, most: 0.96 } as const;
 /** Another try must promise a link that is this many times as long. */
 const GAIN_MIN = 1.1;
+/** A request that is slower by less than this share of a round trip has not waited for another. */
+const TRIP_NOISE = 0.25;
 /** A yes at less than this share of the estimated limit is reported as a lower bound. */
 const LOCATED_SHARE = 0.75;
 
@@ -89,7 +91,10 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
   const safeMs = Math.max(AIM.least * estimateMs, AIM.most * crossing(other, "high"));
   const isDoubted = beyond !== undefined && beyond.setRttMs < estimateMs;
   const aimMs = floored(
-    Math.min(rttMaxMs, isDoubted ? AIM.afterDoubt * beyond.setRttMs : safeMs),
+    Math.min(
+      rttMaxMs,
+      isDoubted ? AIM.most * clearOf(passed[0] ?? held, beyond, question) : safeMs,
+    ),
     2,
   );
   return {
@@ -97,6 +102,23 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
     aimMs: aimMs > GAIN_MIN * heldMs ? aimMs : heldMs,
     failsMs: Math.min(noMs, beyond?.setRttMs === noMs ? estimateMs : crossing(passed[0], "value")),
   };
+}
+
+/** Where even the slow requests of an undecided point, in whole round trips, meet the objectives. */
+function clearOf(
+  near: Measurement,
+  doubted: Measurement,
+  { objectives, basis }: LimitQuestion,
+): number {
+  const each = objectives.map((objective) => {
+    const [from, to] = [near, doubted].map((point) => judge(point, objective, basis).estimate);
+    if (!from || !to || to.high < objective.bound) return doubted.setRttMs;
+    const trips = Math.ceil(
+      (to.high - from.value) / (doubted.setRttMs - near.setRttMs) - TRIP_NOISE,
+    );
+    return near.setRttMs + (objective.bound - from.value) / Math.max(1, trips);
+  });
+  return Math.min(doubted.setRttMs, ...each);
 }
 
 /** Where a line from the point with the yes reaches the bound: from its estimate, and from its top. */

@@ -35,6 +35,11 @@ const OPERATIONS_MAX = 60_000;
 const SAMPLED: readonly (Doubt | undefined)[] = ["few", "close", "tail", "shape", "queue"];
 /** An undecided point of a range takes up to this many times the usual samples. */
 const IN_RANGE = { real: 2, simulated: 8 } as const;
+/**
+ * A try of a limit ends once its slow requests miss the bound by less than `nearMiss` times. A
+ * somewhat shorter link then passes much sooner. The early looks only end it, and give no yes.
+ */
+const TRY = { nearMiss: 1.5, earlyLooks: 8 } as const;
 
 type Sampling = Pick<
   Experiment,
@@ -98,9 +103,15 @@ export function nextLook(
     "percentile" in metric ? taken < samplesToBound(metric.percentile / 100) : taken < samples,
   );
   if (!isTooFew && !judgements.some(({ doubt }) => SAMPLED.includes(doubt))) return null;
-  if (!isTooFew && isTriedLimit && judgements.some(({ margin }) => margin !== null && margin < 0))
-    return null;
   const least = Math.max(firstLook, samplesWanted(point, own));
+  if (isTriedLimit) {
+    const isWorthLeaving = own.some(({ bound }, index) => {
+      const { value = NaN, high = NaN } = judgements[index]?.estimate ?? {};
+      return (value > bound && !isTooFew) || (high > bound && high < TRY.nearMiss * bound);
+    });
+    if (isWorthLeaving) return null;
+    if (taken < least) return Math.min(least, taken + Math.ceil(least / TRY.earlyLooks));
+  }
   const usual = samples * IN_RANGE[bed.isRealTime ? "real" : "simulated"];
   const most = isAsked === true ? OPERATIONS_MAX / (request?.operations.length ?? 1) : usual;
   const last = Math.floor(

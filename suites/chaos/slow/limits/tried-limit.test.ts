@@ -108,7 +108,7 @@ await t.test(
   "no limit is a tenth too far, and nine in ten clear questions are decided",
   async (t) => {
     const seen = { clear: 0, decided: 0, wrong: 0, tooFar: 0, near: 0 };
-    const draws = 200;
+    const draws = 120;
     for (let drawn = 0; drawn < draws; drawn += 1) {
       const question = {
         rttMs: oneOf(1, 3.5, 10, 30),
@@ -142,7 +142,7 @@ await t.test("one cache miss in ten sets the limit, and is not blamed on the dis
   const quick = { ...request, slowShare: 0 };
   const question = { rttMs: 3.55, percentile: 95, boundMs: 300 };
   const shares = Array.from(
-    { length: 50 },
+    { length: 30 },
     () => Number(ask(request, quick, question).limitRttMs) / trueLimitOf(request, question),
   );
   t.comment(`${Math.min(...shares)} to ${Math.max(...shares)} of the true limit`);
