@@ -1,14 +1,10 @@
-# An ordinary stack, which knows nothing of Faultline. The guides protect its `db`.
+# An ordinary stack, which knows nothing of Faultline.
 services:
   app:
-    image: node:24-slim
-    command: [node, /app/app.mjs]
+    build: .
     init: true
     restart: on-failure
     environment: { PGHOST: db, PGUSER: postgres, PGPASSWORD: open-sesame }
-    volumes:
-      - ./app.mjs:/app/app.mjs:ro
-      - ./postgres.mjs:/app/postgres.mjs:ro
     ports: ["127.0.0.1:${PORT:-8080}:8080"]
     depends_on:
       db: { condition: service_healthy }

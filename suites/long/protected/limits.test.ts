@@ -14,8 +14,10 @@ t.setTimeout(2 * options.timeout);
 /** Replaces the guest book's. A write takes 12 statements, of which 3 commit, and a read 4. */
 const APP = `import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { query } from "./postgres.mjs";
+import pg from "pg";
 
+const pool = new pg.Pool({ max: 4, query_timeout: 5000, idleTimeoutMillis: 0 }).on("error", () => {});
+const query = async (text, value) => (await pool.query({ text, values: [value], rowMode: "array" })).rows.flat();
 const insert = (name) => query("INSERT INTO entries (name) VALUES ($1) RETURNING id", name);
 
 async function select(count, id) {
