@@ -18,11 +18,11 @@ RUN if [ -f package-lock.json ]; then npm run build; fi \
  && chmod -R a+rX package.json LICENSE dist node_modules
 
 FROM node:24-slim
-# Set for a cluster that protects a compose service. Its hosts mount the mirrored volume.
+# Set for a cluster that protects compose services. Its hosts mount the mirrored volume, and run them.
 ARG MOUNT_TOOLS
-RUN if [ -n "$MOUNT_TOOLS" ] && ! command -v nbdfuse; then \
+RUN if [ -n "$MOUNT_TOOLS" ] && ! command -v crun; then \
       apt-get update \
-   && apt-get install -y --no-install-recommends busybox-static e2fsprogs libnbd-bin \
+   && apt-get install -y --no-install-recommends busybox-static crun dnsmasq-base e2fsprogs iptables libnbd-bin \
    && rm -rf /var/lib/apt/lists; fi
 COPY --from=build /app/package.json /app/LICENSE /app/
 COPY --from=build /app/node_modules /app/node_modules
@@ -31,7 +31,7 @@ COPY --from=build /app/dist /app/dist
 RUN printf '#!/bin/sh\nexec node /app/dist/chaos/cli/main.js "$@"\n' > /usr/local/bin/faultline \
  && printf '#!/bin/sh\nexec node /app/dist/harness/bed/compose/agent/main.js "$@"\n' > /usr/local/bin/faultline-agent \
  && chmod 755 /usr/local/bin/faultline /usr/local/bin/faultline-agent \
- && node -p 'crypto.randomUUID()' > /app/image-id \
+ && install /app/dist/harness/systems/compose-guest/scripts/enter.sh /usr/local/bin/in-member \
  && install -d -o node -g node -m 700 /state /data/a /data/b /data/q1 /data/q2 /data/storage /data/dr
 USER node
 WORKDIR /tmp

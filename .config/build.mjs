@@ -26,7 +26,7 @@ import { bundleLibraries, LIBRARIES } from "./bundle-libraries.mjs";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
 const ASSETS = [
-  { folder: "node/block", name: /\.(pl|sh)$/ },
+  { folder: "harness/systems/compose-guest", name: /\.sh$/ },
   { folder: "node/guests", name: /\.wasm$/ },
   { folder: "chaos/scenarios", name: /\.(json|yaml)$/ },
   { folder: "reports/html/assets", name: /\.(css|js)$/ },

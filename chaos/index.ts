@@ -132,7 +132,7 @@ export type {
   WorkloadName,
 } from "./run/suite/names.ts";
 
-import { isService } from "../harness/systems/vm/guests/service/name.ts";
+import { isComposeGuest } from "../harness/systems/compose-guest/read/name.ts";
 
 export type { ClusterOptions } from "./run/suite/options.ts";
 
@@ -150,7 +150,7 @@ export async function startCluster(given: ClusterOptions = {}): Promise<Cluster>
   const { system, guest, workload } = given;
   const cwd = process.cwd();
   const options = {
-    ...(typeof guest === "string" && isService(guest) ? { bed: "compose" as const } : {}),
+    ...(typeof guest === "string" && isComposeGuest(guest) ? { bed: "compose" as const } : {}),
     ...given,
     ...(typeof system === "string" ? { system: await loadSystem(system, cwd) } : {}),
     ...(typeof guest === "string" ? { guest: (await loadGuest(guest, cwd)) ?? guest } : {}),

@@ -5,8 +5,8 @@
 
 import type { SystemSession } from "../../harness/rig/connection.ts";
 import type { ClusterSpec, RealRig, SiteName } from "../../harness/rig/rig.ts";
+import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { configuredGuestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { applicationSiteOf } from "../../harness/systems/vm/guests/service/application.ts";
 import { guestEndpoint, KV_CLIENT } from "../../harness/workload/clients/guest-endpoint.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
 import { invariant } from "../../node/core/invariant.ts";
@@ -32,7 +32,7 @@ export function liveApplicationOf(
   requestFile: string | undefined,
 ): LiveApplication | undefined {
   const guest = configuredGuestOf(spec);
-  const isService = guest.kind === "service";
+  const isService = guest.hasApplication === true;
   const { requests } = traitsOf(requestFile);
   if (!isService && requests === undefined) return undefined;
   const site = isService ? applicationSiteOf(spec) : "a";

@@ -5,7 +5,6 @@
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { isReplicating, RECOVERY_HOST } from "../../harness/record/dr.ts";
-import { escapeControls } from "../../harness/support/input/escape.ts";
 import { isServed } from "../run/timeline/converge.ts";
 import { isServing, isUnchecked } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
@@ -182,10 +181,7 @@ function problemOf({ vms = [], application }: ClusterStatus, { rig }: LiveContex
   const isServingAll = vms.length === 0 ? isServed(rig) : vms.every(isServing);
   if (!isServingAll) return "not serving";
   if (application?.isDown === true) return "not serving the application";
-  const folders = vms.flatMap(({ outsideMirror = [] }) => outsideMirror).join(", ");
-  return folders === ""
-    ? null
-    : `not redundant: data outside the mirror in ${escapeControls(folders)}`;
+  return null;
 }
 
 function startCounters(context: LiveContext, registry: Registry): void {

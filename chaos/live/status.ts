@@ -15,7 +15,7 @@ import { redundancyOf, withReplies } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 import { guestPowerOf } from "./guest-power.ts";
-import { withOutsideMirror } from "./outside-mirror.ts";
+import { withMembers } from "./members.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -23,7 +23,7 @@ export function statusOf(context: LiveContext): ClusterStatus {
   const { incidents, rig } = context;
   const vms = (reported.vms ?? [])
     .map((vm) => withReplies(vm, incidents.silentSites(vm.vm), incidents.whyUnchecked(vm.vm)))
-    .map((vm) => withOutsideMirror(vm, rig));
+    .map((vm) => withMembers(vm, rig));
   const application = incidents.application();
   const status = { ...reported, vms, ...(application && { application }) };
   const alerts = alertsOf(status, context);

@@ -145,7 +145,7 @@ export function onGuest(scenario: Scenario, guest: string | undefined): Scenario
   const moved = { ...scenario, guest };
   requireFeatures(guestOf(moved), { ...scenario, ...scenario.topology });
   // The refusals of a service's options have hints of their own.
-  if (guestOf(moved).kind === "service") clusterSpec(moved.topology, { ...moved, seed: 0 });
+  if (guestOf(moved).hasApplication === true) clusterSpec(moved.topology, { ...moved, seed: 0 });
   const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
   if (refusals.size === 0) return moved;
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });

@@ -14,9 +14,9 @@ import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { MIB } from "../../harness/support/input/text-file.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
+import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { hostedGuestOf, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
 import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { applicationSiteOf } from "../../harness/systems/vm/guests/service/application.ts";
 import { bank } from "../../harness/workload/builtin/bank.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
@@ -24,7 +24,13 @@ import type { WorkloadOptions } from "../../harness/workload/contract.ts";
 import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
 import { mistake } from "../../harness/workload/requests/mistake.ts";
 import { addressOfUrl, traitsOf } from "../../harness/workload/traits.ts";
-import { originCheckOf, problemOfApplication, startsApplication } from "./application.ts";
+import {
+  originCheckOf,
+  problemOfApplication,
+  requireMemberPorts,
+  startsApplication,
+  withSurvivingSite,
+} from "./application.ts";
 import { parseOptions } from "./problems.ts";
 import { LOAD_FIELDS } from "./settings.ts";
 
@@ -87,6 +93,7 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
   )
     throw new UnfitWorkload(name, "writes no values of a chosen size", "Leave valueBytes out.");
   const options = parseWorkloadOptions(name, given);
+  const topology = withSurvivingSite(name, plan);
   const workload = {
     ...plan.workload,
     // Without clients, the probe is the load.
@@ -95,14 +102,15 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
       ...spec,
       ...(rate === undefined || !hasClients ? {} : { rate }),
       ...withoutUndefined(fields),
-      ...(startsApplication(name, plan.topology) && { sites: [applicationSiteOf(plan.topology)] }),
+      ...(startsApplication(name, topology) && { sites: [applicationSiteOf(topology)] }),
       ...(Object.keys(options).length === 0 ? {} : { options }),
     },
   };
-  const loaded = { ...plan, workload };
+  const loaded = { ...plan, topology, workload };
   requireFittingWorkload(loaded);
+  requireMemberPorts(name, topology);
   requireRoomForHistory(name, workload.spec);
-  return { ...loaded, topology: withHostOf(name, plan.topology) };
+  return { ...loaded, topology: withHostOf(name, topology) };
 }
 
 /** Gives the first URL of a `.http` file the effect that it would have as `--workload`. */
@@ -183,7 +191,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
     traitsOf(name).replacesProbe || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
     const guest = hostedGuestOf(topology);
-    if (guest?.kind === "service") {
+    if (guest?.hasApplication === true) {
       const hint =
         "Send requests through your application with --workload ./requests.http, or name the service's protocol, such as --option client=postgres://vm:5433.";
       return [`needs a client for the service ${guest.name}`, hint];
@@ -210,7 +218,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
 
 function problemOfBed(name: string, { bed, topology }: Plan): Problem {
   if (startsApplication(name, topology)) return null;
-  if (guestOf(topology).kind === "service" && isModulePath(name))
+  if (guestOf(topology).hasApplication === true && isModulePath(name))
     return ["cannot run in a container", "Use a request file, a URL or a built-in workload."];
   if (isSimulated(bed) && (traitsOf(name).replacesProbe || workloadOf(name).connect !== undefined))
     return ["opens real connections, which bed sim does not have", "Use --bed local."];

@@ -69,7 +69,7 @@ export function parseSystem({ system, options = {}, guest }: SystemChoice): Syst
   const entries = {
     ...definition.options,
     ...optionSchemasOf(program?.options),
-    ...(hosted.kind === "service" && hosted.options),
+    ...hosted.options,
   };
   const names = Object.keys(entries).join(", ");
   const hint = `The options of ${(program ?? definition).name}: ${names === "" ? "none" : names}.`;

@@ -10,10 +10,10 @@ import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { moduleOf } from "../../harness/systems/vm/guests/guest.ts";
 import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { applicationSiteOf } from "../../harness/systems/vm/guests/service/application.ts";
 import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
@@ -107,7 +107,8 @@ export function clusterSpec(
   refuseOtherSettings({ ...topology, level }, definition);
   const preferred = definition.settings?.includes("preferred") === false ? "a" : topology.preferred;
   const random = forkRandom(seed, "plan/preferred").below(2) === 0 ? "a" : "b";
-  const hasApplicationAtB = guestOf(system).kind === "service" && applicationSiteOf(system) === "b";
+  const hasApplicationAtB =
+    guestOf(system).hasApplication === true && applicationSiteOf(system) === "b";
   const spec: ClusterSpec = admitVms({
     ...withGuestDefaults(topology, system),
     ...(hasApplicationAtB && { switches: "two" as const }),

@@ -19,6 +19,16 @@ const imageSchema = v.object({
   StopSignal: text,
   Volumes: keys,
   ExposedPorts: keys,
+  /** Its times are in nanoseconds, and 0 selects the default. */
+  Healthcheck: v.nullish(
+    v.object({
+      Test: words,
+      ...v.entriesFromList(
+        ["Interval", "Timeout", "StartPeriod", "StartInterval", "Retries"],
+        v.optional(v.number()),
+      ),
+    }),
+  ),
 });
 
 export type ImageConfig = v.InferOutput<typeof imageSchema>;

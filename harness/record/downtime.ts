@@ -12,8 +12,12 @@ export interface Stages {
   readonly mountMs?: number | null;
   readonly osBootMs?: number | null;
   readonly recoverMs?: number | null;
+  /** For a guest of several services: how far into `recoverMs` each became healthy, or listened. */
+  readonly [member: `member:${string}`]: number | null;
   readonly serveMs: number | null;
 }
+
+export const MEMBER_STAGE = "member:";
 
 /** The requests that failed in one way. */
 export interface FailedReplies {

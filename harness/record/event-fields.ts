@@ -150,7 +150,25 @@ interface HarnessEvents {
   };
   /** The services around a protected one, and their site. That is null if they were not started. */
   application: { services: readonly string[]; site: "a" | "b" | null };
-  /** The folders in which a compose service keeps data that is not mirrored. Empty once it has none. */
+  /**
+   * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
+   * `status` is that of its exit.
+   */
+  "guest-member": {
+    member: string;
+    state:
+      | "waiting"
+      | "recreated"
+      | "started"
+      | "listening"
+      | "healthy"
+      | "unhealthy"
+      | "restarting"
+      | "completed"
+      | "exited";
+    status?: number;
+  };
+  /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
   "guest-data": { outside: readonly string[] };
   /** The files that an isolated program wrote outside the volume. */
   "guest-files": { host: string; count: number; latest: readonly string[] };
@@ -275,7 +293,15 @@ interface HostEvents {
     clockBehindMs: number;
   };
   "guest-disk-wait": { isOver: boolean; waitedUs: number };
-  "guest-io": { spanUs: number; flushes: number; bytes: number };
+  /** For a compose guest, `blocks` has the numbers of the written blocks, unless they are many. */
+  "guest-io": { spanUs: number; flushes: number; bytes: number; blocks?: readonly number[] };
+  /** A volume of a compose guest, and which blocks of `guest-io` belong to its files. */
+  "guest-volume": {
+    name: string;
+    members: readonly string[];
+    advice: string;
+    blocks: readonly number[];
+  };
   state: { derived: string; level?: number; why?: string };
   resync: {
     state: "started" | "progress" | "done" | "interrupted";

@@ -23,6 +23,8 @@ import { UsageError } from "../support/usage-error.ts";
 import { isModulePath } from "../support/user-module.ts";
 import { defineSystem, recordedSystem } from "./adapter/definition.ts";
 import { importAdapter } from "./adapter/load.ts";
+import { withSiteFlags } from "./compose-guest/project/application.ts";
+import { isComposeGuest } from "./compose-guest/read/name.ts";
 import { etcd } from "./etcd.ts";
 import { loadProtocol } from "./external/protocols/registry.ts";
 import { galera } from "./galera/galera.ts";
@@ -33,8 +35,6 @@ import { postgres } from "./postgres/postgres.ts";
 import { redisSentinel } from "./redis-sentinel.ts";
 import { defineStack, recordedStack } from "./stack/definition.ts";
 import { guestOf, requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
-import { withSiteFlags } from "./vm/guests/service/application.ts";
-import { isService } from "./vm/guests/service/name.ts";
 
 export const SYSTEMS: readonly SystemDefinition[] = [
   pair,
@@ -89,7 +89,7 @@ export function hostedGuestOf(
 
 /** @throws UsageError for a shorthand flag that the chosen system does not have */
 export function expandSystemFlags<Given extends SystemFlags>(given: Given): Given {
-  const ofGuest = isService(given.guest ?? "") ? withSiteFlags(given) : given;
+  const ofGuest = isComposeGuest(given.guest ?? "") ? withSiteFlags(given) : given;
   const expanded = systemOf(given).stack?.expandFlags(given) ?? ofGuest;
   if ((expanded.site ?? []).length === 0) return expanded;
   const hint =

@@ -4,7 +4,7 @@
  */
 
 import type { Checker } from "../check/checker.ts";
-import type { PublishedPort } from "../docker/file/published.ts";
+import type { MemberPort, PublishedPort } from "../docker/file/published.ts";
 import type { Json } from "../record/types.ts";
 import type { Address, Ending } from "../rig/connection.ts";
 import type { Random } from "./forked-random.ts";
@@ -173,6 +173,7 @@ export type GuestClient = ClientProtocol & {
   /** Present for a compose service. Requests then reach the other services by their names. */
   readonly application?: {
     readonly published: readonly PublishedPort[];
+    readonly memberPorts?: readonly MemberPort[];
     /** How long the first good reply may take. */
     readonly startMs: number;
   };

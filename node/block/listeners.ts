@@ -8,7 +8,6 @@ export interface Listener {
 }
 
 const LISTENING_ROW = /^ *\d+: (\w+):(\w+) \S+ 0A /gm;
-const LOOPBACK = /^127\.|^0\.0\.0\.1$/;
 
 export function listeners(): readonly Listener[] {
   return ["/proc/net/tcp", "/proc/net/tcp6"]
@@ -18,14 +17,4 @@ export function listeners(): readonly Listener[] {
       address: Buffer.from(address.slice(-8), "hex").reverse().join("."),
       port: Number.parseInt(port, 16),
     }));
-}
-
-/** Names the ports that have opened since `before`, and marks those that no client can reach. */
-export function newPorts(before: readonly Listener[], now: readonly Listener[]): readonly string[] {
-  const added = now.filter(({ port }) => !before.some((old) => old.port === port));
-  const ports = [...new Set(added.map(({ port }) => port))].sort((left, right) => left - right);
-  return ports.map((port) => {
-    const isReachable = added.some((it) => it.port === port && !LOOPBACK.test(it.address));
-    return isReachable ? String(port) : `${port} on loopback only`;
-  });
 }

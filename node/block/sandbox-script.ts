@@ -40,8 +40,6 @@ export const INSTALLED = "installed";
 /** In a bare sandbox, a link to the loop device. It ends with the sandbox, so it is never stale. */
 export const LOOP_LINK = `${ROOT}/loop`;
 const FLUSH_PIPE = `${ROOT}/.flush`;
-/** container/boot.sh creates it. */
-const WATCH_PIPE = `${ROOT}/.watch`;
 const NOBODY = 65_534;
 const AS_ROOT = ["--reuid=0", "--regid=0", "--clear-groups", "--inh-caps=-all"];
 
@@ -60,8 +58,8 @@ export interface SandboxProgram {
   readonly isBare?: boolean | undefined;
   readonly isolation?: Isolation | undefined;
   /**
-   * The command boots a compose service (container/boot.sh), which installs itself. This process is
-   * not root, but may become it.
+   * The command boots the members of a compose guest, each of which installs itself. This process
+   * is not root, but may become it.
    */
   readonly isContainer?: boolean | undefined;
 }
@@ -120,7 +118,6 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     while read -r signal; do
       case $signal in
         flush) echo >${FLUSH_PIPE} & ;;
-        watch) echo >${WATCH_PIPE} & ;;
         *) kill -s "$signal" -- -1 ;;
       esac
     done`;

@@ -26,6 +26,8 @@ export interface SandboxOptions extends SandboxProgram {
   /** The PATH of the tools and the program. They inherit no other variable. */
   readonly path: string;
   readonly onMounted: () => void;
+  /** Receives the reports of a compose guest's supervisor. */
+  readonly onReport?: ((line: string) => void) | undefined;
   /** Required with `isolation`. */
   readonly relay?: RelayOptions | undefined;
   /** Receives each line of stdout and stderr, also those of the tools. */
@@ -44,8 +46,6 @@ export interface Sandbox {
   finishInstall?(done: () => void): void;
   /** Writes back what an isolated program has not synced. */
   flush?(done: () => void): void;
-  /** For a compose service: reports its data outside the mirror from now on, at each change. */
-  watchData?(onChange: (folders: readonly string[]) => void): void;
   /** Stops or continues every process. */
   setFrozen(isFrozen: boolean): void;
   /** Disconnects the device, then kills every process. Their page cache is lost. */
@@ -88,18 +88,6 @@ function installOf(commands: Writable) {
   };
 }
 
-/** Implements `watchData` from the reports of container/watch-data.ts. */
-function dataWatchOf(commands: Writable) {
-  let notify: ((folders: readonly string[]) => void) | undefined;
-  return {
-    start: (onChange: (folders: readonly string[]) => void): void => {
-      notify = onChange;
-      if (commands.writable) commands.write("watch\n");
-    },
-    take: (list: string): void => notify?.(JSON.parse(list) as string[]),
-  };
-}
-
 /** Node has no public way to let a child inherit a listening socket. */
 function descriptorOf(listener: Server): number {
   return (Reflect.get(listener, "_handle") as { readonly fd: number }).fd;
@@ -127,7 +115,6 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   let isPowerCut = false;
   let isFrozen = false;
   const install = installOf(child.stdin);
-  const dataWatch = dataWatchOf(child.stdin);
   const end = (): void => {
     disk.destroy();
     child.stdin.destroy();
@@ -143,8 +130,8 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     if (line === "installing" || line === "flushed") return install[line]();
     if (line === "open") return relay?.onOpen();
     if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
-    if (line.startsWith("outside ")) return dataWatch.take(line.slice("outside ".length));
-    hasExitStatus = line.startsWith("exit");
+    if (!line.startsWith("exit")) return options.onReport?.(line);
+    hasExitStatus = true;
     how = line.replace("exit", "exit status");
     return void child.stdin.destroy();
   });
@@ -158,7 +145,6 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     }),
     finishInstall: install.finish,
     flush: install.flush,
-    ...(options.isContainer === true && { watchData: dataWatch.start }),
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)
         child.stdin.write(isWanted ? "STOP\n" : "CONT\n");

@@ -9,12 +9,12 @@
 
 import type { Server } from "node:net";
 import { startEmulator } from "../block/emulator.ts";
-import { listeners, newPorts } from "../block/listeners.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
+import { Members } from "./members.ts";
 import { NO_TRAFFIC, type Program } from "./program.ts";
 import { claimPort, untilReachable, untilReady } from "./readiness.ts";
 import { type Exit, type Report, Supervisor } from "./supervisor.ts";
@@ -30,11 +30,17 @@ export interface NativeHost {
 
 /** The shortest period of `guest-io` events. It grows with the uptime, which bounds the log. */
 const IO_PERIOD_MS = 250;
+/** A period that writes more blocks does not list them. */
+const LISTED_BLOCKS_MAX = 256;
 
 export class NativeMachine implements Program {
   readonly volume: MirroredVolume;
   readonly #file: NativeFile;
   readonly #host: NativeHost;
+  /** Present for a compose guest. */
+  readonly #members: Members | undefined;
+  /** Of a compose guest, in the present period of `guest-io`. */
+  readonly #writtenBlocks = new Set<number>();
   readonly #ending = new AbortController();
   /** Of the present boot. */
   #supervisor: Supervisor;
@@ -56,6 +62,10 @@ export class NativeMachine implements Program {
   constructor(file: NativeFile, shape: VolumeShape, stored: StoredVolume, host: NativeHost) {
     this.#file = file;
     this.#host = host;
+    const report: Report = (what, fields) => {
+      if (!this.#supervisor.signal.aborted) host.report(what, fields);
+    };
+    this.#members = file.isContainer === true ? new Members(report) : undefined;
     this.volume = new MirroredVolume(shape, stored, () => this.wake(), file.imageBytes);
     this.#supervisor = this.#supervise();
   }
@@ -112,7 +122,9 @@ export class NativeMachine implements Program {
     const file = this.#file;
     const supervisor = this.#supervisor;
     const isImage = file.imageBytes !== undefined;
-    if (claimed === "foreign") {
+    // A compose guest stores its data by name, so its members may change.
+    const labelled = this.#members === undefined ? null : this.volume.labelled;
+    if (claimed === "foreign" && labelled === null) {
       this.fail(`the volume holds the data of another guest, so ${file.name} was not started`);
       return;
     }
@@ -146,13 +158,11 @@ export class NativeMachine implements Program {
           ...shared,
           relay,
           isBlank,
+          command: labelled === null ? file.command : [...file.command, labelled],
+          onReport: (line) => this.#members?.take(line),
           onMounted: () => void this.#awaitStart(supervisor),
         });
     this.#sandbox.setFrozen(this.#isFrozen);
-    if (file.isContainer !== true) return;
-    // A compose service shares the host's network, and has not opened a port yet.
-    const ofHost = listeners();
-    this.#openPorts = () => newPorts(ofHost, listeners());
   }
 
   async #awaitBoot(supervisor: Supervisor): Promise<void> {
@@ -171,6 +181,10 @@ export class NativeMachine implements Program {
     await untilReady(this.#file, supervisor.signal, () => {
       this.#hasPortOpened = true;
     });
+    if (this.#members !== undefined) {
+      this.#members.take(`member ${this.#file.clientMember} listening`);
+      await this.#members.ready;
+    }
     if (this.#sandbox?.finishInstall === undefined) this.#serve(supervisor);
     else this.#sandbox.finishInstall(() => this.#serve(supervisor));
   }
@@ -198,6 +212,7 @@ export class NativeMachine implements Program {
   }
 
   #whyNotReady(): string {
+    if (this.#members?.awaited) return `because it was waiting for ${this.#members.awaited}`;
     const { isolation, listen } = this.#file;
     const { port } = isolation ?? listen;
     if (this.#hasPortOpened) return `because port ${port} did not send the expected reply`;
@@ -208,6 +223,7 @@ export class NativeMachine implements Program {
   }
 
   #waitsFor(): string {
+    if (this.#members?.awaited) return `waiting for ${this.#members.awaited}`;
     const { port } = this.#file.isolation ?? this.#file.listen;
     if (this.#hasPortOpened) return `waiting for a reply on port ${port}`;
     const others = this.#openPorts?.().join(", ");
@@ -219,6 +235,8 @@ export class NativeMachine implements Program {
     const { volume } = this;
     this.#isWoken = false;
     const writes = this.#failure === null && !this.#isFrozen ? volume.take(exec) : [];
+    if (this.#members !== undefined && this.#writtenBlocks.size <= LISTED_BLOCKS_MAX)
+      for (const { lba } of writes) this.#writtenBlocks.add(lba);
     return {
       exec,
       writes,
@@ -287,14 +305,13 @@ export class NativeMachine implements Program {
     this.#hasServed = true;
     this.wake();
     this.#reportIo(performance.now());
-    this.#sandbox?.watchData?.((outside) => {
-      if (!supervisor.signal.aborted) this.#host.report("guest-data", { outside });
-    });
   }
 
   #reportIo(since: number): void {
     const { flushes, written } = this.volume;
     const from = performance.now();
+    const blocks = this.#writtenBlocks;
+    blocks.clear();
     const report = (): void => {
       clearTimeout(this.#timer);
       if (this.#ending.signal.aborted) return;
@@ -302,6 +319,7 @@ export class NativeMachine implements Program {
         spanUs: Math.round((performance.now() - from) * 1_000),
         flushes: this.volume.flushes - flushes,
         bytes: (this.volume.written - written) * BLOCK_SIZE,
+        ...(blocks.size > 0 && blocks.size <= LISTED_BLOCKS_MAX && { blocks: [...blocks] }),
       });
       this.#reportIo(since);
     };

@@ -17,6 +17,8 @@ import type { NativeFile } from "../ports/process-file.ts";
 const CACHE_BLOCKS = 256;
 const ZEROS = Buffer.alloc(BLOCK_SIZE);
 const INSTALLED = "installed\n";
+/** An image's label also has its size. */
+const PROGRAM_LABEL = /^faultline native guest (\S+)\n/;
 
 type Done = () => void;
 
@@ -37,6 +39,8 @@ export class MirroredVolume implements NbdDevice {
   /** Flushes and block writes that the host has taken since the boot. */
   flushes = 0;
   written = 0;
+  /** After `claim`: the program whose file system the volume holds. Null for any other data. */
+  labelled: string | null = null;
   readonly #id: VolumeShape["id"];
   readonly #labelAt: number;
   readonly #stored: StoredVolume;
@@ -75,6 +79,7 @@ export class MirroredVolume implements NbdDevice {
       this.write(this.#labelAt, labelOf(guest), () => undefined);
     this.#isClaimed = true;
     this.read(this.#labelAt, BLOCK_SIZE, (found) => {
+      this.labelled = PROGRAM_LABEL.exec(Buffer.from(found).toString())?.[1] ?? null;
       if (labelOf(guest, INSTALLED).equals(found)) done("installed");
       else done(labelOf(guest).equals(found) ? "own" : "foreign");
     });

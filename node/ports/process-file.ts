@@ -104,8 +104,10 @@ const native = v.object({
   path: v.string(),
   isUnprivileged: v.boolean(),
   isolation: v.optional(isolation),
-  /** Set for a compose service (node/block/container). */
+  /** Set for a compose guest, whose `command` runs a supervisor. */
   isContainer: v.optional(v.boolean()),
+  /** The member of a compose guest that listens on `listen`. */
+  clientMember: v.optional(v.string()),
   /** Where it or its relay listens on this host. */
   listen: endpoint,
   /**

@@ -2,6 +2,7 @@
  * Splits a downtime into the stages of a failover, such as detection, arbitration and guest boot,
  * and gives each its name in reports.
  */
+import { MEMBER_STAGE } from "../../harness/record/downtime.ts";
 import type { Recovery, Stages } from "../../harness/record/types.ts";
 import { labelOfKey, ms, type TimeFormat } from "./format.ts";
 import { sum } from "./lists.ts";
@@ -45,11 +46,29 @@ export function stageKeys(all: readonly object[]): readonly string[] {
   const parts = ["loadMs", "mountMs", "osBootMs", "recoverMs"];
   const absent = parts.filter((key) => !all.some((stages) => key in stages));
   const hidden = ["serveMs", ...absent, ...(absent.length < parts.length ? ["startMs"] : [])];
-  return [...[...keys].filter((key) => !hidden.includes(key)), "serveMs"];
+  return [
+    ...[...keys].filter((key) => !hidden.includes(key) && !key.startsWith(MEMBER_STAGE)),
+    "serveMs",
+  ];
 }
 
 export function stageMs({ stages }: Pick<Recovery, "stages">, key: string): number | null {
   return new Map<string, number | null>(Object.entries(stages)).get(key) ?? null;
+}
+
+/** The members that a takeover waited for, each with the wait that it added. */
+function membersIn(stages: Stages, time: TimeFormat): string {
+  const ready = Object.keys(stages)
+    .filter((key) => key.startsWith(MEMBER_STAGE))
+    .map((key) => ({
+      name: key.slice(MEMBER_STAGE.length),
+      atMs: Number(stageMs({ stages }, key)),
+    }))
+    .sort((left, right) => left.atMs - right.atMs);
+  const waits = ready.map(
+    ({ name, atMs }, index) => `${name} ${time(atMs - (ready[index - 1]?.atMs ?? 0), 1)}`,
+  );
+  return waits.length === 0 ? "" : ` (${waits.join(", then ")})`;
 }
 
 /** They add up to the downtime. Empty if no failover took place. */
@@ -60,9 +79,10 @@ export function stagesOf(
   const stages = stageKeys([entry.stages]).map((key): Stage => {
     const span = stageMs(entry, key);
     const label = (entry.applicationWaitMs !== undefined && AROUND_SERVICE[key]) || stageLabel(key);
+    const members = key === "recoverMs" ? membersIn(entry.stages, time) : "";
     return {
       key,
-      text: `${label} ${span === null ? "not seen" : time(span, 1)}`,
+      text: `${label} ${span === null ? "not seen" : time(span, 1)}${members}`,
       ms: span,
     };
   });

@@ -14,5 +14,6 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-disk-wait",
   "guest-progress",
   "guest-io",
+  "guest-volume",
   "checkpoints",
 ]);

@@ -79,6 +79,7 @@ const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
   resync: byState(RESYNC),
   lockstep: byState(LOCKSTEP),
   "guest-mounted": (_, who) => `${who} has mounted the guest's disk, and starts the application`,
+  "guest-member": ({ member, state }, who) => `${wordOf(member)} on ${who}: ${wordOf(state)}`,
   "guest-power": ({ state }, who) => `the guest on ${who} is ${wordOf(state)}`,
   "guest-booted": (_, who) =>
     `${who} has booted the operating system, which starts the application`,

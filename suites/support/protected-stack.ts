@@ -19,6 +19,13 @@ export function copyOfGuestbook(t: Test): string {
   return folder;
 }
 
+/** Six members, three stores of data, a job, a shared volume and three servers on one port. */
+export function copyOfGallery(t: Test): string {
+  const folder = copyOfGuestbook(t);
+  cpSync(join(packageRoot(), "suites/e2e/compose/files/gallery"), folder, { recursive: true });
+  return folder;
+}
+
 export class ProtectedStack {
   readonly name = `faultline-${randomBytes(5).toString("hex")}`;
   /** Variables for Compose. */
@@ -37,13 +44,13 @@ export class ProtectedStack {
     this.#folder = folder;
   }
 
-  /** Runs `init` for the service `db`. `FAULTLINE_PACKAGE` names an installed package to use. */
+  /** Runs `init`, by default for `db`. `FAULTLINE_PACKAGE` names an installed package to use. */
   async init(flags = ""): Promise<string> {
     // The workflow goes to the nearest repository.
     mkdirSync(join(this.#folder, ".git"), { recursive: true });
     const root = process.env["FAULTLINE_PACKAGE"];
     const { exitCode, stdout, stderr } = await faultline(
-      `init --guest ./compose.yml#db ${flags}`.trim(),
+      `init ${flags.includes("--guest") ? "" : "--guest ./compose.yml#db "}${flags}`.trim(),
       this.#folder,
       root,
     ).ended;
@@ -67,6 +74,10 @@ export class ProtectedStack {
 
   faultline(line: string): Promise<string> {
     return this.compose(`exec -T controller faultline ${line}`);
+  }
+
+  inMember(host: string, member: string, script: string): Promise<string> {
+    return this.compose(`exec -T host-${host} in-member ${member} sh -c`, script);
   }
 
   /** Waits until the VM is redundant, and returns its active host. */

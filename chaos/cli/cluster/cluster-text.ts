@@ -18,6 +18,7 @@ import { applicationFacts } from "../../live/application.ts";
 import { hostStateName } from "../../live/availability.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
+import { memberFacts } from "../../live/members.ts";
 import { outageOf } from "../../live/status.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
@@ -246,7 +247,7 @@ function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus)
 }
 
 function applicationLines(status: ClusterStatus, screen: Screen): readonly string[] {
-  return applicationFacts(status).flatMap((fact) =>
+  return [...applicationFacts(status), ...memberFacts(status)].flatMap((fact) =>
     wrap(escapeControls(factText(fact)), screen.width - LABEL_WIDTH - 2).map(
       (line, index) => `  ${(index === 0 ? fact.label : "").padEnd(LABEL_WIDTH)}${line}`,
     ),

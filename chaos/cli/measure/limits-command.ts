@@ -168,7 +168,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
 
 /** A compose service runs only in containers. */
 function usualBedOf(guest: string | undefined): BedName {
-  return guestOf({ guest }).kind === "service" ? "compose" : "local";
+  return guestOf({ guest }).hasApplication === true ? "compose" : "local";
 }
 
 interface Prepared {
@@ -240,7 +240,7 @@ async function workloadFrom(
     ...(guest && { guest }),
     ...(option && { options: option }),
     // Not every stack can be measured across a distance.
-    ...(guestOf({ guest }).kind === "service" && { rtt: 1 }),
+    ...(guestOf({ guest }).hasApplication === true && { rtt: 1 }),
   });
   const { spec } = workloadOfSuite(plan, { workload: name, load: { options } });
   return { name, options: spec.options ?? {} };

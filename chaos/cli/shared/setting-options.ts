@@ -2,7 +2,11 @@
  * Command-line options that several commands share. Most are generated from the table of run
  * settings in chaos/plan/settings.ts.
  */
+
+import { resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+import { joinGuest, splitGuest } from "../../../harness/systems/compose-guest/read/name.ts";
 import { SETTINGS, type Setting } from "../../plan/settings.ts";
 import { parseFlag } from "./values.ts";
 
@@ -10,7 +14,7 @@ type Options = Readonly<Record<string, string>>;
 
 export const SYSTEM = [SETTINGS.system.flag, SETTINGS.system.help] as const;
 export const SSH = [SETTINGS.ssh.flag, SETTINGS.ssh.help] as const;
-export const GUEST = [SETTINGS.guest.flag, SETTINGS.guest.help] as const;
+export const GUEST = [SETTINGS.guest.flag, SETTINGS.guest.help, onlyGuest] as const;
 export const OPTION = [SETTINGS.option.flag, SETTINGS.option.help, addOption] as const;
 
 export const SITE = [
@@ -23,6 +27,18 @@ export function addOption(text: string, earlier: Options | undefined): Options {
   return { ...earlier, ...parseFlag(SETTINGS.option.schema, text) };
 }
 
+/** @throws UsageError for a second guest, which would otherwise replace the first */
+export function onlyGuest(text: string, earlier: string | undefined): string {
+  if (earlier === undefined || earlier === text) return text;
+  const first = splitGuest(earlier);
+  const second = splitGuest(text);
+  const isWhole = first.listed.length === 0 || second.listed.length === 0;
+  const listed = isWhole ? [] : [...new Set([...first.listed, ...second.listed])];
+  const isOneFile = first.file !== "" && resolve(first.file) === resolve(second.file);
+  const hint = isOneFile ? `Use --guest ${joinGuest(first.file, listed)}.` : "Give only one.";
+  throw new UsageError("--guest is given twice, but a pair runs one guest", hint);
+}
+
 /** One option for each setting. */
 export function settingOptions(): readonly Option[] {
   return Object.values<Setting>(SETTINGS).map((setting) => {
@@ -31,6 +47,7 @@ export function settingOptions(): readonly Option[] {
     option.helpGroup(gate === undefined ? (load === undefined ? group : "Load:") : "Gates:");
     if (choices !== undefined) option.choices(choices);
     else if (schema === SETTINGS.option.schema) option.argParser(addOption);
+    else if (setting === SETTINGS.guest) option.argParser(onlyGuest);
     else option.argParser((text) => parseFlag(schema, text));
     return option;
   });

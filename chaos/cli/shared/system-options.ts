@@ -42,8 +42,8 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
       "Only the pair and the pool have levels.",
     );
   if (!isQualified) return;
-  const { isService } = await import("../../../harness/systems/vm/guests/service/name.ts");
-  if (system === undefined && isService(given.guest ?? ""))
+  const { isComposeGuest } = await import("../../../harness/systems/compose-guest/read/name.ts");
+  if (system === undefined && isComposeGuest(given.guest ?? ""))
     return qualifyApplication(command, given);
   if (system === undefined || stack === undefined) {
     const flag = envFile === undefined ? "--without" : "--env-file";

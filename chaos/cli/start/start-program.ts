@@ -4,7 +4,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { wrap } from "../../../reports/support/screen.ts";
-import { addOption, SITE } from "../shared/setting-options.ts";
+import { addOption, onlyGuest, SITE } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
@@ -45,7 +45,11 @@ function addInit(program: Command, shell: Shell): void {
     .description("Write a starter scenario, suite and workflow.")
     .argument("[folder]", "the project; existing files are kept", ".")
     .option("--system <file>", "write requests and scenarios for this compose file")
-    .option("--guest <file#service>", "instead, write faultline.yml, which protects this service")
+    .option(
+      "--guest <file#services>",
+      "instead, write faultline.yml, which protects these services, or without # all",
+      onlyGuest,
+    )
     .option("--option <name=value>", "its protocol and port: client=postgres://vm:5433", addOption)
     .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
     .option(SITE[0], "with --guest: move the application to site b: b=all", SITE[2])

@@ -12,6 +12,7 @@ import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { nearestFolder } from "../../../harness/support/nearest-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isComposeGuest } from "../../../harness/systems/compose-guest/read/name.ts";
 import {
   expandSystemFlags,
   loadSystem,
@@ -19,7 +20,6 @@ import {
   systemOf,
 } from "../../../harness/systems/registry.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
-import { isService } from "../../../harness/systems/vm/guests/service/name.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { SkippedScenario } from "../../../reports/ci/summary.ts";
 import { applyGates } from "../../plan/apply-settings.ts";
@@ -146,7 +146,7 @@ export async function readRequest(
 
 /** A scenario may need the site or the services that its plan gives an application. */
 function applicationOptionsOfPlan({ plan, guest }: RunFlags, { cwd }: Place): Partial<RunFlags> {
-  if (plan === undefined || !isService(guest ?? "")) return {};
+  if (plan === undefined || !isComposeGuest(guest ?? "")) return {};
   const { options = {} } = parsePlan(readDataFile(resolve(cwd, plan)), plan).topology;
   const texts = Object.entries(options).map(([name, value]) => [name, String(value)] as const);
   return { option: Object.fromEntries(texts) };

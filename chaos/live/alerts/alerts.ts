@@ -12,7 +12,7 @@ import type { LiveContext } from "../context.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
 import { powerAlerts } from "../guest-power.ts";
-import { outsideMirrorAlerts } from "../outside-mirror.ts";
+import { memberAlerts } from "../members.ts";
 import { failingGuestAlerts, GUEST_TRAPPED } from "./failing-guests.ts";
 import { applicationAlerts, storeAlerts, uncheckedAlerts } from "./findings.ts";
 import { HOST_STALLED, MACHINE_BUSY, recentAlerts } from "./recent.ts";
@@ -26,7 +26,7 @@ type SilentSites = (vm: string) => readonly string[];
 
 export function alertsOf(
   status: ClusterStatus,
-  { rig, incidents, machine, project, guest }: LiveContext,
+  { rig, incidents, machine, project }: LiveContext,
 ): readonly ClusterAlert[] {
   const exits = unplannedExits(rig);
   const isFaulted = status.faults.some(({ state }) => state === "active");
@@ -50,7 +50,7 @@ export function alertsOf(
     ({ code }) => code !== GUEST_TRAPPED || failing.length === 0,
   );
   return [
-    ...outsideMirrorAlerts(status, guest.name),
+    ...memberAlerts(status),
     ...unreachable.map((node) => unreachableAlert(node, rig.bed, project)),
     ...exits.map((exit) => exitAlert(exit, rig)),
     ...powerAlerts(status.vms ?? []),

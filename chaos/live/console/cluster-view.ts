@@ -27,6 +27,7 @@ import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { distanceNow, hasTwoSites } from "../distance.ts";
+import { memberFacts } from "../members.ts";
 import { statusOf } from "../status.ts";
 import { command, FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
@@ -54,6 +55,7 @@ export function clusterView(
     state: (hasVms ? null : systemTrouble(rig)) ?? overallState(status, hasProblem),
     facts: [
       ...applicationFacts(status),
+      ...memberFacts(status),
       roundTripFact(context.rig, readings),
       ...poolFacts(status),
       ...drFacts(status),

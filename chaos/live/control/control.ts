@@ -43,6 +43,23 @@ export interface ApplicationStatus {
   readonly isDown: boolean;
 }
 
+export interface MemberStatus {
+  readonly name: string;
+  readonly state:
+    | "stopped"
+    | "waiting"
+    | "running"
+    | "healthy"
+    | "unhealthy"
+    | "restarting"
+    | "completed"
+    | "exited";
+  /** Present while it is restarting, and once it has exited. */
+  readonly exitStatus?: number;
+  /** This boot has dropped its writable layer, because its image or settings had changed. */
+  readonly isRecreated?: true;
+}
+
 export interface VmStatus {
   readonly vm: string;
   /** Null for an unprotected VM. */
@@ -57,8 +74,8 @@ export interface VmStatus {
   readonly inSync?: boolean;
   /** Clients would be served after the loss of either host. */
   readonly redundant: boolean;
-  /** The folders in which a compose service keeps data that is not mirrored, if there are any. */
-  readonly outsideMirror?: readonly string[];
+  /** The services of a compose guest, in the order of their start. */
+  readonly members?: readonly MemberStatus[];
   /** Present while an image is down at its own request. */
   readonly power?: { readonly state: "rebooting" | "off"; readonly host: string };
   /** Null unless a resync is running. */

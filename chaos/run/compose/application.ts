@@ -19,7 +19,7 @@ import type { Address } from "../../../harness/rig/connection.ts";
 import {
   nodesBefore,
   requireOrigin,
-} from "../../../harness/systems/vm/guests/service/application.ts";
+} from "../../../harness/systems/compose-guest/project/application.ts";
 import type { WorkerCalls } from "./protocol.ts";
 
 const POLL_MS = 25;
@@ -27,8 +27,8 @@ const POLL_MS = 25;
 const LAST_LINES = 30;
 
 export interface ApplicationSetup {
-  /** The protected service. */
-  readonly service: string;
+  /** The protected services. */
+  readonly members: readonly string[];
   /** The text of the run's compose file. */
   readonly file: string;
   /** Where the requests go. */
@@ -67,9 +67,9 @@ export class Application implements StartUp {
           this.#failure = error;
         },
       },
-      stack.nodes.filter(({ service }) => service !== setup.service),
+      stack.nodes.filter(({ service }) => !setup.members.includes(service)),
     );
-    this.#early = nodesBefore(stack, setup.service).map(({ name }) => this.containers.of(name));
+    this.#early = nodesBefore(stack, setup.members).map(({ name }) => this.containers.of(name));
   }
 
   now(): Micros {
@@ -131,7 +131,7 @@ export class Application implements StartUp {
     const address = behindPublished(stack, origin);
     const [node] = requireOrigin(stack, origin);
     const container = this.containers.all.find((container) => container.node === node);
-    // The protected service has been waited for.
+    // A member has been waited for.
     if (container === undefined) return;
     for (; !(await worker.accepts(address)); await pause(POLL_MS)) {
       this.#throwIfEnded();

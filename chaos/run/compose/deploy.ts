@@ -23,20 +23,26 @@ import { engineHas } from "../../../harness/docker/transfer.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import { configuredGuestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { notesOnUnusedSettings } from "../../../harness/systems/compose-guest/plan/launch.ts";
+import { type PortPlan, planPorts } from "../../../harness/systems/compose-guest/plan/ports.ts";
 import {
   applicationOf,
   applicationSiteOf,
   limitsOfApplication,
-  type ServiceInStack,
   servicesBeside,
-} from "../../../harness/systems/vm/guests/service/application.ts";
-import { WITH_MOUNT_TOOLS } from "../../../harness/systems/vm/guests/service/cluster-file.ts";
+} from "../../../harness/systems/compose-guest/project/application.ts";
+import { WITH_MOUNT_TOOLS } from "../../../harness/systems/compose-guest/project/cluster-file.ts";
+import { ROOTS_VOLUME } from "../../../harness/systems/compose-guest/project/hand-over.ts";
 import {
   applicationRunFile,
-  serviceRunFile,
-} from "../../../harness/systems/vm/guests/service/run-file.ts";
+  guestRunFile,
+} from "../../../harness/systems/compose-guest/project/run-file.ts";
+import {
+  type ComposeGuest,
+  chooseMembers,
+} from "../../../harness/systems/compose-guest/read/members.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
 import { Application } from "./application.ts";
 
@@ -84,8 +90,8 @@ export async function withProgress<Value>(
  * @throws HarnessError NO_DOCKER, COMPOSE_FAILED, PROCESS_EXITED; nothing is then left behind
  */
 export async function deploy(spec: ClusterSpec, context: ProjectContext): Promise<Deployed> {
-  const guest = configuredGuestOf(spec);
-  if (guest.kind !== "service" || guest.service === undefined) {
+  const { source } = guestOf(spec);
+  if (source === undefined) {
     const { failure } = await askEngine(context.env, "Or use --bed local or --bed sim.");
     if (failure !== null) throw failure;
     const compose = await findComposeProgram(context.env);
@@ -93,24 +99,28 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
     const alone = { file: shippedRunFile(), image: runImage(), clientPort: CLIENT_PORT };
     return inProject(origin, context, (project) => startAlone(project, alone, spec, context));
   }
-  const { ports } = guest;
-  const service = { ...guest.service, outline: { ...guest.service.outline, ports } };
-  const services = servicesBeside(service, spec.options);
-  if (traitsOf(context.workload).replacesProbe) {
+  const chosen = chooseMembers(source, spec.options);
+  const services = servicesBeside(chosen);
+  const startsApplication = traitsOf(context.workload).replacesProbe;
+  const guest = startsApplication ? chosen : { ...chosen, outside: [] };
+  const { client = "" } = spec.options ?? {};
+  const ports = planPorts(guest, String(client), originsOf(context.workload));
+  for (const note of notesOnUnusedSettings(guest)) context.onProgress(note);
+  if (startsApplication) {
     const around = { services, site: applicationSiteOf(spec) };
     const start = (project: RunProject<Stack>): Promise<Deployed> =>
-      startWithApplication(project, service, spec, context);
-    return { ...(await inProject(applicationOf(service, spec.options), context, start)), around };
+      startWithApplication(project, { guest, ports }, spec, context);
+    return { ...(await inProject(applicationOf(guest), context, start)), around };
   }
   const alone = {
-    file: serviceRunFile(service, service.outline),
+    file: guestRunFile(guest, ports),
     image: runImage() + WITH_MOUNT_TOOLS,
-    clientPort: ports[0] ?? 0,
+    clientPort: ports.outline.ports[0] ?? 0,
   };
-  const origin = { ...service, files: [service.file] };
-  const started = inProject(origin, context, (project) =>
-    startAlone(project, alone, spec, context),
-  );
+  const started = inProject({ ...guest, files: [guest.file] }, context, async (project) => {
+    await project.docker("volume", "create", ROOTS_VOLUME);
+    return startAlone(project, alone, spec, context);
+  });
   return { ...(await started), around: { services, site: null } };
 }
 
@@ -171,7 +181,7 @@ async function startAlone(
 
 async function startWithApplication(
   project: RunProject<Stack>,
-  service: ServiceInStack,
+  { guest, ports }: { readonly guest: ComposeGuest; readonly ports: PortPlan },
   spec: ClusterSpec,
   context: ProjectContext,
 ): Promise<Deployed> {
@@ -180,7 +190,7 @@ async function startWithApplication(
   const stack = project.deployment;
   const site = applicationSiteOf(spec);
   const fileWith = (copies: Parameters<typeof copyFolders>[0]): string =>
-    applicationRunFile(service, service.outline, {
+    applicationRunFile(guest, ports, {
       stack,
       site,
       copy: isolate({ project, copies }),
@@ -193,11 +203,13 @@ async function startWithApplication(
   const copies = await prepareCopies(transfer);
   const file = fileWith(copies);
   const origins = originsOf(workload);
-  const setup = { service: service.name, file, origins, startMs, onProgress, signal };
+  const members = guest.members.map(({ name }) => name);
+  const setup = { members, file, origins, startMs, onProgress, signal };
   const application = new Application(project, setup);
   const cluster = clusterServicesOf(spec);
+  await project.docker("volume", "create", ROOTS_VOLUME);
   await application.create(cluster);
   await copyFolders(copies, transfer);
   await application.startCluster(cluster);
-  return { project, file, clientPort: service.outline.ports[0] ?? 0, application };
+  return { project, file, clientPort: ports.outline.ports[0] ?? 0, application };
 }

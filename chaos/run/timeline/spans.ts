@@ -57,8 +57,8 @@ export function patienceUs({
   isDeadlineGiven,
   topology,
 }: Pick<Plan, "deadlineMs" | "isDeadlineGiven" | "topology">): Micros {
-  const { kind } = guestOf(topology);
-  const includesStart = isDeadlineGiven === true && (kind === "program" || kind === "service");
+  const { kind, hasApplication } = guestOf(topology);
+  const includesStart = isDeadlineGiven === true && (kind === "program" || hasApplication === true);
   return 1_000 * (deadlineMs + (includesStart ? topology.bootDelayMs : bootMsOf(topology)));
 }
 

@@ -16,6 +16,8 @@ export interface FsckOptions {
   readonly isUnjournaled: boolean;
   /** A pool's storage, whose metadata does not say whether it is whole. */
   readonly isOnlyCopy?: boolean;
+  /** May read `scratch`, if its file system is clean. */
+  readonly onClean?: () => Promise<void>;
 }
 
 const TIMEOUT_MS = 120_000;
@@ -33,7 +35,9 @@ export async function fsckCopy(disk: DiskBytes, options: FsckOptions): Promise<F
     if (options.isOnlyCopy !== true && !["in-sync", "ahead", "behind"].includes(copy))
       return skipped(copy);
     const isSound = await extract({ disk, vm, volume }, image.blocksPerExtent, options.scratch);
-    return isSound ? await fsck(options) : skipped("it has corrupt blocks");
+    const finding = isSound ? await fsck(options) : skipped("it has corrupt blocks");
+    if (finding.result === "clean") await options.onClean?.();
+    return finding;
   } catch (error: unknown) {
     return { result: "failed", why: messageOf(error) };
   } finally {

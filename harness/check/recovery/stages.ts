@@ -8,6 +8,7 @@
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, isAnnouncement, nameOf } from "../events.ts";
 import type { Gap } from "./gaps.ts";
+import { memberStagesOf } from "./member-stages.ts";
 
 export const NO_STAGES: Stages = {
   detectMs: null,
@@ -19,7 +20,7 @@ export const NO_STAGES: Stages = {
 /** The events that the stages and the time to redundancy rest on. */
 const RELEVANT: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
-  ...["guest-mounted", "guest-booted"],
+  ...["guest-mounted", "guest-booted", "guest-member"],
 ]);
 
 /**
@@ -93,6 +94,7 @@ function bootStagesOf(
     loadMs: span(decided ?? booting, loaded),
     [booted === undefined ? "mountMs" : "osBootMs"]: span(loaded, mounted),
     recoverMs: span(mounted, started),
+    ...memberStagesOf(own, mounted, started ?? mounted),
   };
 }
 

@@ -16,6 +16,13 @@ export interface PublishedPort {
   readonly published: string;
 }
 
+/** A port of a guest's member, and the port of the switch that leads to it. */
+export interface MemberPort {
+  readonly names: readonly string[];
+  readonly port: number;
+  readonly outer: number;
+}
+
 export function isThisMachine(host: string): boolean {
   return /^(?:(?:.+\.)?localhost|127\.[\d.]+|0\.0\.0\.0|\[?::1\]?)$/i.test(host);
 }

@@ -61,15 +61,15 @@ export async function readStack(system: string, cwd: string, env: Env): Promise<
 
 interface Choice extends Pick<Stack, "files" | "compose" | "redact"> {
   readonly without: readonly string[];
-  /** A service that the test cannot do without. */
-  readonly needed?: string;
+  /** The services that the test cannot do without. */
+  readonly needed?: readonly string[];
   /** The lines of a refusal's hint. */
   readonly howToChange: readonly string[];
 }
 
 /** @throws HarnessError BAD_SCENARIO unless an isolated copy of the chosen services can run */
 export function testableStack(whole: Config, choice: Choice): Stack {
-  const { files, compose, redact, without, needed, howToChange } = choice;
+  const { files, compose, redact, without, needed = [], howToChange } = choice;
   const config = withoutIdle(whole, without);
   const nodes = nodesOf(config);
   const refusals = refusalsOf(config);
@@ -77,7 +77,7 @@ export function testableStack(whole: Config, choice: Choice): Stack {
   if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
   const list = escapeLines(redact(problems.map((problem) => `\n  ${problem}`).join("")));
   const refused = Object.keys(config.services).filter(
-    (name) => name !== needed && refusals.some((refusal) => refusal.startsWith(`${name}: `)),
+    (name) => !needed.includes(name) && refusals.some((refusal) => refusal.startsWith(`${name}: `)),
   );
   const canLeaveOut = refused.length > 0 && nodes.some((node) => !refused.includes(node.service));
   const hint = [

@@ -6,7 +6,7 @@
 
 import { Resolver } from "node:dns";
 import { connect, type LookupFunction, type Socket } from "node:net";
-import { findPublished, type PublishedPort } from "../../docker/file/published.ts";
+import { findPublished } from "../../docker/file/published.ts";
 import {
   type DialOptions,
   type Endpoint,
@@ -42,7 +42,7 @@ export function guestEndpoint(
 ): Endpoint {
   const { application } = client;
   return {
-    ...(application && { tunnel: (to) => connectInStack(application.published, to) }),
+    ...(application && { tunnel: (to) => connectInStack(application, address, to) }),
     operations: operationsOfClient(client),
     pace: "dialect" in client ? RESP_PACE : DRIVER_PACE,
     address: () => address,
@@ -55,8 +55,18 @@ export function guestEndpoint(
   };
 }
 
-function connectInStack(published: readonly PublishedPort[], to: Address): Socket {
-  const { address: host, port } = findPublished(published, to) ?? to;
+function connectInStack(
+  { published, memberPorts = [] }: NonNullable<GuestClient["application"]>,
+  ofSwitch: Address,
+  to: Address,
+): Socket {
+  const service = findPublished(published, to) ?? to;
+  const isNamed = (name: string): boolean => name.toLowerCase() === service.address.toLowerCase();
+  const member = memberPorts.find(
+    ({ names, port }) => port === service.port && names.some(isNamed),
+  );
+  const host = member === undefined ? service.address : ofSwitch.address;
+  const port = member?.outer ?? service.port;
   return connect({ host, port, family: 4, noDelay: true, lookup: askEngine });
 }
 

@@ -16,7 +16,7 @@ const WORKFLOW = ".github/workflows/faultline-failover.yml";
 
 function init(cwd: string, services: object, file = "compose.yml", choices = {}) {
   const config = v.parse(configSchema, { name: "shop", services });
-  const service = { name: "db", file: join(cwd, file), config };
+  const service = { listed: ["db"], file: join(cwd, file), config };
   return writeGuestStarter({ service, ...choices }, { cwd, env: {} });
 }
 

@@ -5,8 +5,9 @@ import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { joinGuest } from "../../../../harness/systems/compose-guest/read/name.ts";
+import type { GuestSource } from "../../../../harness/systems/compose-guest/read/source.ts";
 import { entrancesOf } from "../../../../harness/systems/external/entrances/starters.ts";
-import type { ComposeService } from "../../../../harness/systems/vm/guests/service/contract.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { projectAt } from "./project.ts";
 import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
@@ -14,7 +15,7 @@ import { createAll, notesOnInstall, type Starter } from "./starter.ts";
 import { FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
 export interface GuestChoices {
-  readonly service: Pick<ComposeService, "name" | "file" | "config">;
+  readonly service: Pick<GuestSource, "listed" | "file" | "config">;
   /** `--workload` as it was typed: a request file or a URL. */
   readonly workload?: string | undefined;
   /** The other words that `run` needs, such as `--site b=app`. */
@@ -35,7 +36,7 @@ export async function writeGuestStarter(
 ): Promise<Required<Starter>> {
   const folder = dirname(service.file);
   const nodes = nodesOf(service.config).filter(
-    (node) => node.service === service.name || node.config["profiles"] === undefined,
+    (node) => service.listed.includes(node.service) || node.config["profiles"] === undefined,
   );
   const entrances = given === undefined ? await entrancesOf(nodes, env) : [];
   const url = entrances[0]?.url ?? "";
@@ -49,7 +50,7 @@ export async function writeGuestStarter(
       workload === undefined
         ? []
         : ["--workload", workload.includes("://") ? workload : shown(workload)];
-    return ["--guest", `${shown(service.file)}#${service.name}`, ...requests, ...flags];
+    return ["--guest", joinGuest(shown(service.file), service.listed), ...requests, ...flags];
   };
   const offerRequests = (): Part => {
     const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(url) });

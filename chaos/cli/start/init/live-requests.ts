@@ -10,8 +10,8 @@ import {
 } from "../../../../harness/docker/file/stack.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import type { ComposeService } from "../../../../harness/systems/vm/guests/service/contract.ts";
-import type { LiveRequests } from "../../../../harness/systems/vm/guests/service/overlay.ts";
+import type { LiveRequests } from "../../../../harness/systems/compose-guest/project/overlay.ts";
+import type { GuestSource } from "../../../../harness/systems/compose-guest/read/source.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
 import { requestFileAt } from "../../../../harness/workload/requests/file.ts";
 import { type Line, mistake } from "../../../../harness/workload/requests/mistake.ts";
@@ -21,7 +21,8 @@ import { addressOfUrl, traitsOf } from "../../../../harness/workload/traits.ts";
 const CONTROLLER_ID = 1_000;
 
 export interface CheckedRequests extends LiveRequests {
-  /** The URLs of the protected service itself that the requests call, in the form of `client`. */
+  readonly origins: readonly ServiceAddress[];
+  /** The URLs of listed services that the requests call, in the form of `client`. */
   readonly clients: readonly string[];
   readonly notes: readonly string[];
 }
@@ -29,7 +30,7 @@ export interface CheckedRequests extends LiveRequests {
 /** @throws UsageError; HarnessError BAD_SCENARIO with the line of a mistake */
 export function readLiveRequests(
   workload: string,
-  { name, config }: Pick<ComposeService, "name" | "config">,
+  { listed, config }: Pick<GuestSource, "listed" | "config">,
   cwd: string,
 ): CheckedRequests {
   if (traitsOf(workload).requests === undefined)
@@ -50,7 +51,8 @@ export function readLiveRequests(
     files,
     variables: Object.keys(inputs.variables),
     networks: [...new Set(targets.flatMap(({ networks }) => networks))],
-    clients: targets.filter(({ service }) => service === name).map(({ client }) => client),
+    origins: targets.map(({ to }) => to),
+    clients: targets.filter(({ service }) => listed.includes(service)).map(({ client }) => client),
     notes,
   };
 }
@@ -65,7 +67,7 @@ function targetOf(origin: Line, stack: Parameters<typeof nodesNamed>[0]) {
       throw new HarnessError("BAD_SCENARIO", `${service} has network_mode, so it has no name`, {
         hint: "Put it on a network, or call the service whose network it shares.",
       });
-    return { service, networks, client: `${new URL(origin.text).protocol}//vm:${to.port}` };
+    return { service, networks, to, client: `${new URL(origin.text).protocol}//vm:${to.port}` };
   } catch (error: unknown) {
     throw error instanceof HarnessError ? mistake(origin, error.message, error.hint) : error;
   }

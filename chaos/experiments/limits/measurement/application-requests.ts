@@ -2,8 +2,8 @@
 
 import type { Endpoint } from "../../../../harness/rig/connection.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
+import { applicationSiteOf } from "../../../../harness/systems/compose-guest/project/application.ts";
 import { configuredGuestOf } from "../../../../harness/systems/vm/guests/registry.ts";
-import { applicationSiteOf } from "../../../../harness/systems/vm/guests/service/application.ts";
 import { guestEndpoint } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
 import { createRecorder } from "../../../../harness/workload/recorder.ts";

@@ -8,7 +8,7 @@ import { assumedDistance } from "../../../../harness/rig/sites.ts";
 import {
   applicationSiteOf,
   limitsOfApplication,
-} from "../../../../harness/systems/vm/guests/service/application.ts";
+} from "../../../../harness/systems/compose-guest/project/application.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
 import { unroundedTrips } from "../decision/round-trips.ts";

@@ -19,7 +19,7 @@ export function isAboutApplication(
   flags: SweepFlags,
   workload: WorkloadChoice | undefined,
 ): boolean {
-  return guestOf(flags).kind === "service" && traitsOf(workload?.name).replacesProbe;
+  return guestOf(flags).hasApplication === true && traitsOf(workload?.name).replacesProbe;
 }
 
 /** @throws UsageError for anything but the latency of requests, which is all that is measured */

@@ -7,12 +7,13 @@
 import type { ObjectEntries } from "valibot";
 import type { MachineTraits } from "../../../../node/core/machine/traits.ts";
 import type { Endpoint, NativeFile } from "../../../../node/ports/process-file.ts";
+import type { GuestVolume } from "../../../check/native/volume-blocks.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
+import type { GuestSource } from "../../compose-guest/read/source.ts";
 import type { HostedProgram } from "./native/contract.ts";
-import type { ServiceInStack } from "./service/application.ts";
 import type { Support } from "./support.ts";
 
 export type GuestDefinition = WasmGuest | SimulatedGuest | NativeGuest;
@@ -63,19 +64,16 @@ export interface ImageGuest extends GuestBase {
   ): Pick<ImageGuest, "program" | "checkpoints" | "client" | "clientCommand">;
 }
 
-/** A service of a user's compose file. The optional members are absent until it is loaded. */
+/** Services of a user's compose file. The optional members are absent until it is loaded. */
 export interface ServiceGuest extends GuestBase {
   readonly kind: "service";
-  /** The TCP ports that switches forward, with the client's first. They depend on the options. */
-  readonly ports: readonly number[];
   readonly program?: HostedProgram;
-  /** Absent in the controller's container too. */
-  readonly service?: ServiceInStack;
-  /** The options that concern the application around it. */
-  readonly options?: ObjectEntries;
   withOptions?(
     options: Readonly<Record<string, unknown>>,
-  ): Pick<ServiceGuest, "program" | "ports" | "client" | "clientCommand">;
+  ): Pick<
+    ServiceGuest,
+    "program" | "ports" | "volumes" | "supervised" | "client" | "clientCommand"
+  >;
 }
 
 /** What every kind has. The optional members replace defaults that suit the key-value guest. */
@@ -100,6 +98,18 @@ interface GuestBase extends Support {
   readonly clientTimeoutMs?: number;
   /** How clients talk to it. Default: the commands of the key-value guest. */
   readonly client?: GuestClient;
+  /** Requests reach the services of a compose file by name, from one site. */
+  readonly hasApplication?: true;
+  /** That compose file. Absent in the controller's container, and for a stored run. */
+  readonly source?: GuestSource;
+  /** Its options, besides those of its program. */
+  readonly options?: ObjectEntries;
+  /** Switches accept clients on these TCP ports in place of their own. The client's is the first. */
+  readonly ports?: readonly number[];
+  /** The folders on its disk that a result can name. */
+  readonly volumes?: readonly GuestVolume[];
+  /** Present if a supervisor runs its members, and stores their data by name. */
+  readonly supervised?: Pick<NativeFile, "isContainer" | "clientMember" | "loginFile">;
   /** Throws BAD_SCENARIO for a size or an option that is out of the guest's range. */
   validate?(spec: ClusterSpec): void;
   /** The guest's own checkers. They run on every record. */

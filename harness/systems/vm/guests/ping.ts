@@ -4,12 +4,11 @@ import { isBare, openPing } from "../../../../node/native/ping/ping.ts";
 import type { GuestPing } from "../../../rig/client.ts";
 import { type GuestDefinition, isNative, programOf } from "./guest.ts";
 import { pingOfProgram } from "./native/host-file.ts";
-import { LOGIN_FILE } from "./service/contract.ts";
 
 export function pingOf(guest: GuestDefinition): GuestPing {
   const source = guest.kind === "wasm" ? { handshake: guest.handshake } : programOf(guest);
   const imageBytes = guest.kind === "image" ? guest.imageBytes : undefined;
-  const loginFile = guest.kind === "service" ? LOGIN_FILE : undefined;
+  const loginFile = guest.supervised?.loginFile;
   const definition = { ...pingOfProgram(source ?? {}), imageBytes, loginFile };
   return {
     open: (dial) => openPing(definition, dial),

@@ -10,6 +10,7 @@ import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { isModulePath } from "../../../support/user-module.ts";
+import { isComposeGuest } from "../../compose-guest/read/name.ts";
 import { checkpointed } from "./checkpointed.ts";
 import { type GuestDefinition, moduleOf } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
@@ -19,7 +20,6 @@ import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
 import { loadServiceGuest, recordedService } from "./service/definition.ts";
-import { isService } from "./service/name.ts";
 import { sqlite } from "./sqlite.ts";
 import { erratic, uncached } from "./uncached.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm.ts";
@@ -36,7 +36,7 @@ export const GUEST_FILES: readonly GuestDefinition[] = [
   {
     ...recordedService("compose.yml#db"),
     name: "./compose.yml#db",
-    summary: "a service of your compose file",
+    summary: "services of your compose file; without #, all",
   },
   { ...recordedGuest("app.wasm"), name: "./app.wasm", summary: "your own WebAssembly module" },
 ];
@@ -59,7 +59,7 @@ export async function loadGuest(
   if (guest === undefined) return undefined;
   if (!isModulePath(guest)) return guestOf({ guest }).name;
   const path = resolve(cwd, guest);
-  if (isService(path) && !loaded.has(path)) {
+  if (isComposeGuest(path) && !loaded.has(path)) {
     // biome-ignore lint/style/noProcessEnv: Compose interpolates the user's environment
     loaded.set(path, await loadServiceGuest(path, process.env));
   }
@@ -81,7 +81,7 @@ export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
-  if (isService(guest)) return loaded.get(guest) ?? recordedService(guest);
+  if (isComposeGuest(guest)) return loaded.get(guest) ?? recordedService(guest);
   if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
   if (isImageFile(guest)) return loaded.get(guest) ?? recordedImage(guest);
   if (isModulePath(guest)) return loaded.get(guest) ?? recordedGuest(guest);
@@ -112,9 +112,8 @@ export function configuredGuestOf(
   spec: LevelChoice & Pick<ClusterSpec, "options">,
 ): GuestDefinition {
   const guest = guestAtLevel(spec);
-  if (guest.kind === "service") return { ...guest, ...guest.withOptions?.(spec.options ?? {}) };
-  if (guest.kind !== "image") return guest;
-  return { ...guest, ...guest.withOptions?.(spec.options ?? {}, isCheckpointed(spec)) };
+  if (!("withOptions" in guest)) return guest;
+  return { ...guest, ...guest.withOptions(spec.options ?? {}, isCheckpointed(spec)) };
 }
 
 /** The guest's `.wasm`. Hosts do not read a native guest's, which is just its name. */

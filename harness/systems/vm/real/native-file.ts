@@ -2,12 +2,12 @@ import { dirname, join } from "node:path";
 import type { NativeFile } from "../../../../node/ports/process-file.ts";
 import { CONTAINER_LOG } from "../../../bed/compose/agent-protocol.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
+import { guestAddressOf } from "../../compose-guest/manifest/layout.ts";
 import { programOf } from "../guests/guest.ts";
 import { nativeFileOf } from "../guests/native/host-file.ts";
 import { layerDirOf } from "../guests/native/host-layer.ts";
 import { isolate } from "../guests/native/isolation.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
-import { guestAddressOf, LOGIN_FILE } from "../guests/service/contract.ts";
 import type { FileBase, FileContext } from "./run-files.ts";
 
 /**
@@ -27,12 +27,12 @@ export function nativeOf(
   const isolation = isolate(program, { layerDir, runDir, env });
   const logFile =
     base.logFile === CONTAINER_LOG ? CONTAINER_LOG : join(runDir, `${name}.guest.log`);
-  const address = guest.kind === "service" ? guestAddressOf(name) : base.control.address;
+  const address = guest.supervised === undefined ? base.control.address : guestAddressOf(name);
   const host = { address, logFile, env, isolation };
   return {
     ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
     secretsFile: files.secretsFile,
-    ...(guest.kind === "service" && { isContainer: true, loginFile: LOGIN_FILE }),
+    ...guest.supervised,
     ...(guest.kind === "image" && { imageBytes: guest.imageBytes, checkpoints: guest.checkpoints }),
   };
 }

@@ -131,7 +131,7 @@ export type FileBase = Pick<HostFile, "schema" | "cluster" | "secretFile" | "con
 
 function switchFile(name: string, base: FileBase, { plan, spec }: FileContext): SwitchFile {
   const guest = configuredGuestOf(spec);
-  const otherPorts = guest.kind === "service" ? guest.ports.slice(1) : undefined;
+  const otherPorts = guest.ports?.slice(1);
   const route = guestRouteOf(name, plan);
   const vms = plan.vms.map((vm) => {
     const client = plan.clients.get(`${name}/${vm}`);

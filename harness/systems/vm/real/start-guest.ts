@@ -11,6 +11,7 @@ import { blankDisk, openFileDisk } from "../../../bed/local/file-disk.ts";
 import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
 import { guestStarts } from "../../../check/native/guest-starts.ts";
+import { blocksOfVolumes, type GuestVolume } from "../../../check/native/volume-blocks.ts";
 import type { FieldsOf } from "../../../record/events.ts";
 import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
 import { installedVersion } from "../../adapter/programs.ts";
@@ -36,7 +37,7 @@ interface Started<Whole> {
 /** Adds the links that a guest with its own network needs. */
 export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
   const guest = configuredGuestOf(spec);
-  if (guest.kind === "service") return withLinkLoops({ ...members, servicePort: guest.ports[0] });
+  if (guest.ports !== undefined) return withLinkLoops({ ...members, servicePort: guest.ports[0] });
   const hasRoute = isNative(guest) && !isCheckpointed(spec);
   return hasRoute ? withLinkLoops(members) : members;
 }
@@ -96,7 +97,12 @@ export async function startWithGuest<Whole extends Rig>(
   }
   // A VM image's file systems belong to its own operating system, so they get no fsck.
   if (isImage) return withPowerOn(started);
-  return withFsck({ ...started, rig }, withSystemFolders(env["PATH"]), mount !== "loop");
+  return withFsck(
+    { ...started, rig },
+    withSystemFolders(env["PATH"]),
+    mount !== "loop",
+    guest.volumes,
+  );
 }
 
 const POWER_ON_WITHIN_MS = 10_000;
@@ -120,16 +126,28 @@ function withFsck<Whole extends Rig>(
   { rig, nodes, copies }: Started<Whole>,
   path: string,
   isUnjournaled: boolean,
+  volumes: readonly GuestVolume[] = [],
 ): Whole {
   const { configDir: folder = nodes.bed.real.privateDir } = nodes.bed.platform;
+  let areVolumesDue = volumes.length > 0;
   const check = async (host: string): Promise<FieldsOf<"fsck">> => {
     const scratch = join(folder, `fsck-${host}.img`);
     const file = nodes.files.disks.get(host) ?? "";
+    const onClean = async (): Promise<void> => {
+      if (!areVolumesDue) return;
+      areVolumesDue = false;
+      // They only explain a verdict, so a failure to read them must not change it.
+      const found = await blocksOfVolumes({ scratch, path }, volumes, rig.events()).catch(() => []);
+      for (const volume of found) rig.report("guest-volume", volume);
+    };
     // A blank disk has no file before its host starts on it.
     const disk = existsSync(file) ? openFileDisk(host, file) : blankDisk(host);
     try {
       const isOnlyCopy = host === STORAGE;
-      return { host, ...(await fsckCopy(disk, { scratch, path, isUnjournaled, isOnlyCopy })) };
+      return {
+        host,
+        ...(await fsckCopy(disk, { scratch, path, isUnjournaled, isOnlyCopy, onClean })),
+      };
     } finally {
       disk.close();
     }

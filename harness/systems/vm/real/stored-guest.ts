@@ -16,10 +16,11 @@ const GUEST_FILE = "guest";
  * @throws HarnessError BAD_DISK
  */
 export function claimForGuest(folders: readonly string[], choice: GuestChoice): void {
-  const { name } = guestOf(choice);
+  const { name, hasApplication = false } = guestOf(choice);
   const owners = new Map(folders.map((folder) => [folder, inFolder(folder, ownerOf)]));
   for (const [folder, owner] of owners) {
-    if (owner === null || owner === name) continue;
+    // A compose guest's name changes with its members. Its hosts check the volume's label.
+    if (owner === null || owner === name || hasApplication) continue;
     const message = `${folder} holds the data of the guest ${owner}, not ${name}`;
     throw new HarnessError("BAD_DISK", message, {
       hint: `Nothing was changed. Start with --guest ${owner}, or use another data folder. In Compose, set FAULTLINE_GUEST.`,

@@ -24,6 +24,7 @@ if (skip === false) {
   const script = `#!/bin/sh
 case "$*" in
   compose*" config"* | "compose version"*) shift; exec ${path} ${words.join(" ")} "$@" ;;
+  compose*" build -- app") ;;
   compose*) exit 1 ;;
   "image inspect"*) echo '${JSON.stringify(IMAGE)}' ;;
 esac`;
@@ -38,7 +39,6 @@ esac`;
   proxy: { image: traefik, privileged: true }`;
   edit(cwd, "more.yml", "services:", more);
   edit(cwd, "more.yml", "    init: true\n", "    init: true\n    expose: [8080]\n");
-  edit(cwd, "more.yml", "    volumes:\n      - ./app", "    volumes:\n      - /up\n      - ./app");
   writeFileSync(join(cwd, "elsewhere.http"), "GET http://example.test/\n");
   writeFileSync(join(cwd, "unpublished.http"), "GET http://localhost:81/\n");
   const load =
@@ -73,6 +73,8 @@ const CASES: readonly (readonly [line: string, refusal: RegExp | null])[] = [
   [`${RUN} ${MORE} --without proxy --site b=app`, /worker would stay at site a/],
   [`run splitsite/site-loss ${APP}`, /takes that site away.*--site b=all/],
   [`run splitsite/site-loss ${APP} --site b=app`, null],
+  [`run splitsite/site-loss ${APP.replace("#db", "")}`, null],
+  [`${RUN} ${MORE.replace("#db", "")}`, /proxy has privileged.*--without proxy /],
   [
     "run splitsite/150-miles-level2 --guest ./more.yml#app --workload ./requests.http --without proxy",
     /app calls db, and nothing would delay that/,
@@ -84,6 +86,13 @@ await t.test("a mistake is named before anything starts", options, async (t) => 
     const refusal = await refusalOf(line);
     if (expected === null) t.equal(refusal, null, line);
     else t.match(refusal ?? "accepted", expected, line);
+  }
+});
+
+await t.test("a second guest is refused, with the list that was meant", options, async (t) => {
+  for (const command of [RUN, "limits --rtt 4ms", "init"]) {
+    const refusal = await refusalOf(`${command} ${APP} --guest ./compose.yml#app`);
+    t.match(refusal, "Use --guest ./compose.yml#db,app.", command);
   }
 });
 

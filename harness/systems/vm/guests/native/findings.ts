@@ -11,7 +11,9 @@ import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../../../check/native/guest-start.ts";
 import { guestStarts } from "../../../../check/native/guest-starts.ts";
+import { checkMembers } from "../../../../check/native/members.ts";
 import { checkMirror } from "../../../../check/native/mirror.ts";
+import { describeUnflushed } from "../../../../check/native/unflushed.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
 import { baselineOf } from "../../../../check/recovery/site-probes.ts";
 import { describeUnreachedGuest } from "../../../../check/unreached-guest.ts";
@@ -40,13 +42,16 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
   const writes = checkWrites(record.operations);
   const mirror = checkMirror(events, writes);
+  const members = checkMembers(events);
+  const unflushed = describeUnflushed(events, writes);
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
   const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
   return {
-    checks: [...checks, ...start, ...mirrored],
+    checks: [...checks, ...start, ...members.checks, ...mirrored],
     warnings: [
       ...exits,
-      ...mirror.warnings,
+      ...members.warnings,
+      ...(unflushed.length > 0 ? unflushed : mirror.warnings),
       ...describeDataOutside(events),
       ...(guest.mount === "tcg" ? [EMULATED] : []),
       ...(guest.isCheckpointed === true ? [CHECKPOINTED] : []),

@@ -1,30 +1,34 @@
 /**
- * Makes a guest of one service of a user's compose file (`--guest ./compose.yml#db`). The hosts'
- * containers run the service's image, and the active one starts it on the mirrored disk.
+ * Makes a guest of the services of a user's compose file: `--guest ./compose.yml`, or `#app,db`.
+ * harness/systems/compose-guest plans and runs them.
  */
 
 import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
-import { readConfig } from "../../../../docker/file/config.ts";
 import type { Env } from "../../../../docker/file/deployment.ts";
-import type { PublishedPort } from "../../../../docker/file/published.ts";
-import { HarnessError } from "../../../../support/errors.ts";
-import type { ClientUrl } from "../../../external/protocols/client-url.ts";
+import {
+  LOGIN_FILE,
+  OUTLINE_VARIABLE,
+  type Outline,
+  SCRIPTS,
+  START_MS,
+} from "../../../compose-guest/manifest/layout.ts";
+import { badClient, defaultClientOf } from "../../../compose-guest/plan/client.ts";
+import { problemsOfMembers } from "../../../compose-guest/plan/launch.ts";
+import {
+  APPLICATION_OPTIONS,
+  limitsOfApplication,
+  siteOfApplication,
+} from "../../../compose-guest/project/application.ts";
+import { chooseMembers, type Options, refuseGuest } from "../../../compose-guest/read/members.ts";
+import { shortNameOf, splitGuest } from "../../../compose-guest/read/name.ts";
 import type { ServiceGuest } from "../guest.ts";
 import type { NativeProgram } from "../native/contract.ts";
 import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";
 import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
 import { supportExcept } from "../support.ts";
-import { APPLICATION_OPTIONS, limitsOfApplication, siteOfApplication } from "./application.ts";
-import {
-  type ComposeService,
-  LOGIN_FILE,
-  SCRIPTS,
-  SERVICE_VARIABLE,
-  type ServiceOutline,
-  START_MS,
-} from "./contract.ts";
-import { splitService } from "./name.ts";
 
+/** Stands for a client port that only the requests will show. It offers no built-in workload. */
+const UNKNOWN_CLIENT = "tcp://vm:1";
 const IN_DOCKER = {
   why: "a service needs its container",
   instead:
@@ -38,7 +42,7 @@ const TWO_HOSTS = {
 /** Enough to check a stored run. The compose file is not read. */
 export function recordedService(guest: string): ServiceGuest {
   return {
-    ...recordedNative(splitService(guest).name),
+    ...recordedNative(shortNameOf(splitGuest(guest).listed)),
     kind: "service",
     ...supportExcept({
       ...NATIVE_EXCEPTIONS,
@@ -49,6 +53,7 @@ export function recordedService(guest: string): ServiceGuest {
       sim: IN_DOCKER,
       ssh: IN_DOCKER,
     }),
+    hasApplication: true,
     ports: [],
   };
 }
@@ -59,91 +64,66 @@ export function recordedService(guest: string): ServiceGuest {
  * @throws HarnessError BAD_SCENARIO, NO_DOCKER
  */
 export async function loadServiceGuest(guest: string, env: Env): Promise<ServiceGuest> {
-  const described = env[SERVICE_VARIABLE];
-  if (described !== undefined) return defineService(guest, JSON.parse(described) as Described);
-  const { readService } = await import("./read-service.ts");
-  const read = await readService(guest, env);
-  const service = { ...read, inactive: await readInactive(read, env) };
-  const definition = defineService(guest, service.outline);
+  const described = env[OUTLINE_VARIABLE];
+  if (described !== undefined) {
+    const outline = JSON.parse(described) as Outline;
+    return defineService(guest, outline.client, () => outline);
+  }
+  const { readSource } = await import("../../../compose-guest/read/source.ts");
+  const source = await readSource(guest, env, { isIsolated: true });
+  const clientWith = (options: Options): string =>
+    defaultClientOf(chooseMembers(source, options), []);
+  // That of several members depends on `--without` and on the requests.
+  const fixedClient = source.listed.length === 1 ? clientWith({}) : "";
+  const definition = defineService(guest, fixedClient, (options) => ({
+    client: clientWith(options) || UNKNOWN_CLIENT,
+  }));
   return {
     ...definition,
-    service,
+    source,
     validate(spec) {
       definition.validate?.(spec);
-      siteOfApplication(service, spec.options);
+      const chosen = chooseMembers(source, spec.options);
+      refuseGuest(chosen, problemsOfMembers(chosen));
+      siteOfApplication(chosen, spec.options);
     },
   };
 }
 
-/** The services that `docker compose up` would leave out, because their profile is off. */
-async function readInactive(service: ComposeService, env: Env): Promise<readonly string[]> {
-  const { name, file, override, compose, config, redact } = service;
-  const all = Object.keys(config.services);
-  if (all.every((other) => config.services[other]?.["profiles"] === undefined)) return [];
-  const [program, ...words] = compose;
-  const plain = [program, ...words.filter((word) => !word.startsWith("--profile"))] as const;
-  const files = override === undefined ? [file] : [file, override];
-  const { services } = await readConfig(plain, files, { env, redact });
-  return all.filter((other) => other !== name && !Object.hasOwn(services, other));
-}
-
-/** The controller also gets the ports that the user's file publishes. */
-interface Described extends ServiceOutline {
-  readonly published?: readonly PublishedPort[];
-}
-
-function defineService(guest: string, outline: Described): ServiceGuest {
+/** @param outlineWith needs more than the client only in the controller, which starts the cluster */
+function defineService(
+  guest: string,
+  defaultClient: string,
+  outlineWith: (options: Options) => Pick<Outline, "client"> & Partial<Outline>,
+): ServiceGuest {
   const recorded = recordedService(guest);
   const program: NativeProgram = {
     name: recorded.name,
     port: 0,
-    options: { client: outline.client },
+    options: { client: defaultClient },
     startTimeoutMs: START_MS,
-    command: ({ address }) => ["sh", `${SCRIPTS}/boot.sh`, DATA_DIR, address],
+    command: () => ["sh", `${SCRIPTS}/boot.sh`, DATA_DIR],
   };
   return {
     ...recorded,
     program,
     options: APPLICATION_OPTIONS,
     withOptions(options) {
-      const { client: given = outline.client } = options;
-      const url = serviceUrlOf(recorded.name, String(given), outline.ports);
-      const ports = portsOf(outline, url);
+      const outline = outlineWith(options);
+      const { client: given = "" } = options;
+      const url = parseGuestUrl(String(given) || outline.client);
+      if ("problem" in url) throw badClient(url.problem);
+      const { ports = [], published = [], memberPorts = [], clientMember = "" } = outline;
       const { client, ...rest } = clientOfUrl(url, { loginFile: LOGIN_FILE });
-      const { published = [] } = outline;
-      const application = { published, startMs: limitsOfApplication(options).startMs };
+      const application = { published, memberPorts, startMs: limitsOfApplication(options).startMs };
       return {
-        program: { ...program, ...readinessOf(url), port: ports[0] },
+        program: { ...program, ...readinessOf(url), port: ports[0] ?? 0 },
         ports,
+        volumes: outline.volumes ?? [],
+        supervised: { isContainer: true, clientMember, loginFile: LOGIN_FILE },
         ...rest,
         ...(client && { client: { ...client, application } }),
       };
     },
   };
-}
-
-/** The service's TCP ports, with the client's first. */
-export function portsOf({ ports }: ServiceOutline, url: ClientUrl): readonly [number, ...number[]] {
-  const first = url.hosts[0]?.port ?? 0;
-  return [first, ...ports.filter((port) => port !== first)];
-}
-
-/** @throws HarnessError BAD_SCENARIO */
-export function serviceUrlOf(
-  name: string,
-  client: string,
-  ports: readonly number[] = [],
-): ClientUrl {
-  if (client === "" && ports.length > 1) {
-    const question = `${name} declares the ports ${ports.join(", ")}, and no known protocol. Which port do its clients use?`;
-    throw new HarnessError("BAD_SCENARIO", question, {
-      hint: "Name it with --option client=tcp://vm:PORT, or http://vm:PORT for a web server.",
-    });
-  }
-  const url =
-    client === "" ? { problem: `is needed: ${name} declares no TCP port` } : parseGuestUrl(client);
-  if (!("problem" in url)) return url;
-  throw new HarnessError("BAD_SCENARIO", `the option client ${url.problem}`, {
-    hint: "Example: --option client=postgres://vm:5432, or tcp://vm:27017 for any protocol.",
-  });
 }

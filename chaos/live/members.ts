@@ -1,0 +1,70 @@
+/** The members of a compose guest in a live cluster, as its active host reports them. */
+
+import { type EventSource, eventFold } from "../../harness/record/event-fold.ts";
+import { isEvent } from "../../harness/record/events.ts";
+import type { Fact } from "../../reports/model/fact.ts";
+import type { ClusterAlert, ClusterStatus, MemberStatus, VmStatus } from "./control/control.ts";
+
+const TROUBLE: readonly MemberStatus["state"][] = ["unhealthy", "restarting", "exited"];
+const HINT =
+  "Read its lines in `docker compose logs host-a host-b`. A member that has exited starts again at the guest's next boot.";
+
+/** A compose guest is its cluster's only VM. */
+const membersByHost = eventFold(
+  () => new Map<string, Map<string, MemberStatus>>(),
+  (hosts, event) => {
+    if (event.what === "guest-mounted") hosts.delete(event.source);
+    if (!isEvent(event, "guest-member") || event.state === "listening") return hosts;
+    const { member: name, state, status, source } = event;
+    const members = hosts.get(source) ?? new Map<string, MemberStatus>();
+    const isRecreated = state === "recreated" || members.get(name)?.isRecreated === true;
+    members.set(name, {
+      name,
+      state: state === "started" ? "running" : state === "recreated" ? "waiting" : state,
+      ...(status !== undefined && { exitStatus: status }),
+      ...(isRecreated && { isRecreated }),
+    });
+    return hosts.set(source, members);
+  },
+);
+
+export function withMembers(vm: VmStatus, rig: EventSource): VmStatus {
+  const hosts = membersByHost(rig);
+  const latest = [...hosts.values()].at(-1);
+  if (latest === undefined) return vm;
+  const running = hosts.get(`host ${vm.active}`);
+  const stopped = [...latest.keys()].map((name): MemberStatus => ({ name, state: "stopped" }));
+  return { ...vm, members: running === undefined ? stopped : [...running.values()] };
+}
+
+function membersIn({ vms = [] }: Pick<ClusterStatus, "vms">): readonly MemberStatus[] {
+  return vms.flatMap(({ members = [] }) => members);
+}
+
+function describe({ name, state, exitStatus, isRecreated }: MemberStatus): string {
+  const exit = exitStatus === undefined ? "" : ` (status ${exitStatus})`;
+  return `${name} ${state}${exit}${isRecreated ? " with a new writable layer" : ""}`;
+}
+
+/** The row in `status`, and the card in the console. */
+export function memberFacts(status: Pick<ClusterStatus, "vms">): readonly Fact[] {
+  const members = membersIn(status);
+  if (members.length === 0) return [];
+  const up = members.filter(({ state }) => ["running", "healthy", "completed"].includes(state));
+  const tone = up.length === members.length ? "pass" : "fail";
+  return [
+    {
+      label: "members",
+      value: `${up.length} of ${members.length} up`,
+      detail: members.map(describe).join(", "),
+      tone,
+    },
+  ];
+}
+
+export function memberAlerts(status: Pick<ClusterStatus, "vms">): readonly ClusterAlert[] {
+  const details = membersIn(status)
+    .filter(({ state }) => TROUBLE.includes(state))
+    .map(describe);
+  return details.length === 0 ? [] : [{ code: "member-down", details, hint: HINT }];
+}

@@ -1,0 +1,38 @@
+/**
+ * Names the likely cause of lost writes in a compose guest. A member that flushes before its reply
+ * sends a block of its volume to the mirror during each write, so a volume that sent none is suspect.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { RunEvent } from "../../record/types.ts";
+import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { grouped } from "../wording.ts";
+
+/** Empty unless writes were lost, and the record has the guest's volumes. */
+export function describeUnflushed(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+): readonly string[] {
+  const volumes = eventsNamed(events, "guest-volume");
+  const lost = writes.filter(({ outcome }) => outcome.kind === "lost");
+  if (volumes.length === 0 || lost.length === 0) return [];
+  const periods = eventsNamed(events, "guest-io");
+  // A host that crashes does not report its last period.
+  const observed = lost.flatMap(({ operation: { invokedAt }, ackedAt }) => {
+    const during = periods.filter(({ at, spanUs = 0 }) => at - spanUs < ackedAt && invokedAt < at);
+    const isListed = during.every(({ bytes, blocks }) => bytes === 0 || blocks !== undefined);
+    const isWhole = during.some(({ at }) => at >= ackedAt);
+    return isListed && isWhole ? [during.flatMap(({ blocks = [] }) => blocks)] : [];
+  });
+  const suspects = volumes.flatMap(({ name, members = [], advice, blocks }) => {
+    const own = new Set(blocks);
+    const count = observed.filter((written) => !written.some((block) => own.has(block))).length;
+    const during = `${grouped(count)} of the ${grouped(lost.length)} lost writes`;
+    return count === 0
+      ? []
+      : `The volume ${name} of ${members.join(", ")} had no flush while ${during} were acknowledged. ${advice}.`;
+  });
+  if (suspects.length > 0) return suspects;
+  return [
+    "No volume was seen without a flush while the lost writes were acknowledged. Look for a member that flushes on a timer, or keeps data in memory or outside its volumes.",
+  ];
+}

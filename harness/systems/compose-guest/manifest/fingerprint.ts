@@ -1,0 +1,103 @@
+/**
+ * Detects that a generated file no longer matches its members. Their commands and environments are
+ * handed over at every start, but other settings had to be copied. `init` stores a digest of each
+ * of those, and a one-off container (check/main.ts) computes them again. That container has no
+ * Compose, so both read the files as written.
+ */
+import { createHash } from "node:crypto";
+import { parseDocument } from "yaml";
+
+/** The settings that are copied, that select the image, or that `init` would refuse. */
+const COPIED =
+  `image build extends entrypoint user group_add init hostname container_name stop_signal
+  cap_add cap_drop security_opt volumes tmpfs ports expose networks depends_on profiles scale deploy
+  network_mode privileged pid ipc uts volumes_from pre_start post_start pre_stop healthcheck restart
+  read_only shm_size ulimits sysctls secrets configs extra_hosts dns dns_opt dns_search devices links
+  stdin_open stop_grace_period`.split(/\s+/);
+const IMAGE_SETTING =
+  /^\s*(FROM|ENTRYPOINT|CMD|USER|VOLUME|EXPOSE|STOPSIGNAL|HEALTHCHECK)\s(.*\\\r?\n)*.*/gim;
+/** Enough to notice a change, and too short to identify a value. */
+const DIGEST_LENGTH = 6;
+
+export interface Sources {
+  readonly service: string;
+  /** The texts of the files. Each is empty if there is no such file. */
+  readonly compose: string;
+  readonly override: string;
+  readonly dockerfile: string;
+}
+
+/** Digests by setting. */
+export type Fingerprint = Readonly<Record<string, string>>;
+
+/** Before a variable's name, in the environment of a one-off container. */
+export const VALUE_PREFIX = "VALUE_";
+
+/** The variables that the copied settings refer to. */
+export function variablesOf(sources: Sources): readonly string[] {
+  const texts = [...settingsOf(sources).values()];
+  return [...new Set(texts.flatMap(variablesIn))];
+}
+
+export function fingerprintOf(
+  sources: Sources,
+  env: Readonly<Record<string, string | null | undefined>>,
+): Fingerprint {
+  const digests = [...settingsOf(sources)].map(([field, text]) => {
+    const values = variablesIn(text).map((name) => env[VALUE_PREFIX + name] ?? "");
+    const digest = createHash("sha256")
+      .update(JSON.stringify([text, values]))
+      .digest("hex");
+    return [field, digest.slice(0, DIGEST_LENGTH)] as const;
+  });
+  return Object.fromEntries(digests);
+}
+
+export function changedSettings(stored: Fingerprint, now: Fingerprint): readonly string[] {
+  return Object.keys({ ...stored, ...now }).filter((field) => stored[field] !== now[field]);
+}
+
+/** Leaves out PWD, since the generated file has relative paths. */
+function variablesIn(text: string): readonly string[] {
+  return [...text.matchAll(/\$\$|\$\{?([A-Za-z_]\w*)/g)]
+    .flatMap(([, name]) => name ?? [])
+    .filter((name) => name !== "PWD");
+}
+
+function settingsOf({
+  service,
+  compose,
+  override,
+  dockerfile,
+}: Sources): ReadonlyMap<string, string> {
+  const base = fieldsIn(compose, service);
+  const added = fieldsIn(override, service);
+  const settings = new Map<string, string>();
+  for (const field of [...COPIED, ...Object.keys(added)]) {
+    if (field in base || field in added)
+      settings.set(field, JSON.stringify([base[field], added[field]]));
+  }
+  if (dockerfile !== "")
+    settings.set("Dockerfile", JSON.stringify(dockerfile.replaceAll("$", "").match(IMAGE_SETTING)));
+  return settings;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export function servicesIn(text: string): Readonly<Record<string, Fields | null>> {
+  const file = parseDocument(text, { merge: true }).toJS({ maxAliasCount: -1 }) as {
+    readonly services?: Readonly<Record<string, Fields | null>> | null;
+  } | null;
+  return file?.services ?? {};
+}
+
+export function fieldsIn(text: string, service: string): Fields {
+  return servicesIn(text)[service] ?? {};
+}
+
+/** What the one-off container is given. */
+export interface Expected {
+  readonly members: Readonly<Record<string, Fingerprint>>;
+  /** For a whole stack: every service of the files, so that a new one is noticed. */
+  readonly services?: readonly string[];
+}

@@ -1,0 +1,114 @@
+/**
+ * The manifest of a compose guest. plan/ derives it on the user's machine, and prepare/ turns it
+ * into the supervisor's plan on each host. A member's root, command and environment travel apart
+ * from it (scripts/hand-over.sh).
+ */
+
+export interface Manifest {
+  /** Each follows the members that it depends on. */
+  readonly members: readonly Launch[];
+  /** The member whose exit ends the guest. */
+  readonly client: string;
+  readonly forwards: readonly Forward[];
+}
+
+/** The guest has one address, so `outer` differs from `port` if another member has taken that. */
+export interface Forward {
+  readonly member: string;
+  readonly port: number;
+  readonly outer: number;
+}
+
+export interface Launch {
+  readonly name: string;
+  /** The member that hands over the image's files. Several may share an image. */
+  readonly rootOf: string;
+  readonly entrypoint: readonly string[];
+  /** The image's, which applies if the service has none. */
+  readonly command: readonly string[];
+  /** The image's `CMD`, also where it does not apply. */
+  readonly imageCommand: readonly string[];
+  /** `user` or `user:group`, by name or number. */
+  readonly user: string;
+  readonly addedGroups: readonly string[];
+  readonly hostname: string;
+  /** The names under which it finds each member, itself included. */
+  readonly peers: Readonly<Record<string, readonly string[]>>;
+  readonly capabilities: readonly string[];
+  readonly hasNoNewPrivileges: boolean;
+  readonly hasInit: boolean;
+  readonly isReadOnly: boolean;
+  readonly keepsInputOpen: boolean;
+  readonly sharedMemoryBytes: number;
+  readonly limits: Readonly<Record<string, Limit>>;
+  readonly sysctls: Readonly<Record<string, string>>;
+  readonly mounts: readonly Mount[];
+  /** The state that each of these members must reach before it starts. */
+  readonly needs: Readonly<Record<string, "started" | "healthy" | "completed">>;
+  readonly health?: HealthCheck;
+  /** A set-up waits for a job. With `maybe`, only a successful exit shows that it is one. */
+  readonly job: "yes" | "maybe" | "no";
+  /** `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`. */
+  readonly restart: string;
+  /** Without `SIG`. */
+  readonly stopSignal: string;
+  readonly stopGraceMs: number;
+  /** Every boot waits until these accept connections. */
+  readonly awaitedPorts: readonly number[];
+  /** A set-up waits for these instead. */
+  readonly setUpPorts: readonly number[];
+  readonly portSetting?: PortSetting;
+}
+
+/** -1 sets no limit. */
+export interface Limit {
+  readonly soft: number;
+  readonly hard: number;
+}
+
+export interface HealthCheck {
+  /** Null if it holds a secret. check/main.ts then hands it over. */
+  readonly command: readonly string[] | null;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  readonly startPeriodMs: number;
+  readonly startIntervalMs: number;
+  readonly retries: number;
+}
+
+/** The port that the settings gave a well-known server. The switches forward no other. */
+export interface PortSetting {
+  readonly protocol: string;
+  readonly port: number;
+  /** Without a setting. */
+  readonly usual: number;
+}
+
+/** An `input` is a path at which the hosts have a file or folder of the user, read-only. */
+export type Mount = { readonly target: string; readonly isReadOnly: boolean } & (
+  | { readonly kind: "memory"; readonly options: readonly string[] }
+  | { readonly kind: "input"; readonly input: string }
+  /** A folder on the mirror. */
+  | {
+      readonly kind: "volume";
+      readonly volume: string;
+      readonly takesImageFiles: boolean;
+      readonly replacesBind: boolean;
+    }
+  /** The user's folder at `place`, or its `subpath`, with the guest's changes on the mirror. */
+  | {
+      readonly kind: "folder";
+      readonly volume: string;
+      readonly input: string;
+      readonly place: string;
+      readonly subpath: string;
+    }
+  /** A copy of the user's file on the mirror. */
+  | { readonly kind: "file"; readonly volume: string; readonly input: string }
+);
+
+/** @param test as in a compose file or an image. Empty if it turns the check off */
+export function checkCommandOf([form, ...words]: readonly string[]): readonly string[] {
+  if (form === "CMD-SHELL") return ["/bin/sh", "-c", ...words];
+  return form === "CMD" ? words : [];
+}

@@ -1,0 +1,172 @@
+/**
+ * Generates faultline.yml. Given after the user's compose file, it adds the cluster and moves the
+ * members into it: the switch of the clients' site takes their names and ports, and their own
+ * containers idle, for `depends_on` and `docker compose exec`.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, posix, relative, sep } from "node:path";
+import { readConfig } from "../../../docker/file/config.ts";
+import type { Config, Env } from "../../../docker/file/deployment.ts";
+import type { SiteName } from "../../../rig/rig.ts";
+import { BUSYBOX, RUNTIME } from "../manifest/layout.ts";
+import { manifestOf } from "../plan/launch.ts";
+import { inputsOf, mirroredMountsOf } from "../plan/mounts.ts";
+import type { PortPlan } from "../plan/ports.ts";
+import { composeText, literal, replacing, without } from "../read/compose-yaml.ts";
+import { listOf, pathIn } from "../read/fields.ts";
+import { type ComposeGuest, type Member, refuseGuest } from "../read/members.ts";
+import { CHECK, SETUP, type ShippedService } from "../read/shipped.ts";
+import { clusterOf } from "./cluster-file.ts";
+import { handOverName, handOversOf, RUNTIME_VOLUME } from "./hand-over.ts";
+import { frontNetworksOf, placeAmong, readOnlyMountOf } from "./host-service.ts";
+import {
+  checkOf,
+  inheritedBy,
+  problemsOfChecks,
+  problemsOfFiles,
+  type Values,
+  withoutSecrets,
+} from "./inherited.ts";
+import { problemsOfProject, problemsOfPublished } from "./refusals.ts";
+
+const HEALTHY = { condition: "service_healthy" } as const;
+const STARTED = { condition: "service_started" } as const;
+
+/** What the controller needs to send a request file. It holds no secret. */
+export interface LiveRequests {
+  /** Absolute. */
+  readonly file: string;
+  /** That file, and those that it reads. */
+  readonly files: readonly string[];
+  /** The names of the environment's variables that it reads. */
+  readonly variables: readonly string[];
+  /** Of the services that it calls. */
+  readonly networks: readonly string[];
+}
+
+interface Request {
+  readonly guest: ComposeGuest;
+  readonly ports: PortPlan;
+  /** The application's. */
+  readonly site: SiteName;
+  readonly requests?: LiveRequests | undefined;
+  /** The command that writes the file again. */
+  readonly command: string;
+}
+
+/** @throws HarnessError BAD_SCENARIO if the cluster does not fit into the user's project */
+export async function overlayOf(request: Request, env: Env): Promise<string> {
+  const { guest } = request;
+  refuseGuest(guest, [...problemsOfProject(guest), ...problemsOfFiles(guest)]);
+  // Compose reads a draft, which validates it and gives the values of the user's variables.
+  const merged = await mergedWith(guest, textOf(request, {}), env);
+  const values = merged.services[CHECK]?.environment ?? {};
+  const texts = [...problemsOfPublished(guest.config, merged)];
+  for (const { name } of guest.members) {
+    const { ports = [], volumes = [] } = merged.services[handOverName(name)] ?? {};
+    if (ports.length > 0 || volumes.some(({ target }) => target?.startsWith(RUNTIME) !== true))
+      texts.push(`This Compose would pass the volumes or ports of ${name} on. Upgrade Compose`);
+  }
+  refuseGuest(guest, [...texts.map((text) => ({ text })), ...problemsOfChecks(guest, values)]);
+  return textOf(request, values);
+}
+
+async function mergedWith(
+  { compose, file, override, redact }: ComposeGuest,
+  text: string,
+  env: Env,
+): Promise<Config> {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+  const draft = join(folder, "faultline.yml");
+  try {
+    writeFileSync(draft, text);
+    return await readConfig(compose, [file, ...listOf(override), draft], { env, redact });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function textOf(request: Request, values: Values): string {
+  const { guest, ports } = request;
+  const { members } = guest;
+  const settings = members.map((member) => ({ ...member.settings, ...inputsOf(member, guest) }));
+  const manifest = withoutSecrets(manifestOf(guest, ports), guest);
+  const cluster = clusterOf(guest, ports.outline, { ...placeAmong(settings, guest), manifest });
+  const { controller, [SETUP]: setup } = cluster.services;
+  const frontName = `switch-${request.site}`;
+  const front = cluster.services[frontName] as ShippedService;
+  const services = {
+    ...Object.fromEntries(members.map((member) => [member.name, placeholderOf(member, guest)])),
+    ...cluster.services,
+    controller: liveControllerOf(controller as ShippedService, request),
+    [frontName]: {
+      ...front,
+      networks: frontNetworksOf(guest, ports),
+      ports: [...listOf(front.ports), ...ports.published],
+    },
+    ...handOversOf(guest, (member) => inheritedBy(member, guest)),
+    [SETUP]: { ...setup, depends_on: { [CHECK]: { condition: "service_completed_successfully" } } },
+    [CHECK]: { ...setup, ...checkOf(guest, values, request.command) },
+  };
+  return composeText({ ...cluster, services });
+}
+
+/** It does not depend on the application, which depends on it. */
+function liveControllerOf(base: ShippedService, { guest, site, requests }: Request): object {
+  const command = [...listOf(base.command), ...(site === "b" ? ["--option=siteB=all"] : [])];
+  const controller = { ...base, command, depends_on: { "host-a": STARTED, "host-b": STARTED } };
+  if (requests === undefined) return controller;
+  const { file, files, variables, networks } = requests;
+  const inContainer = placesOf(files);
+  // Each file is bound by itself, so the rest of the user's folder stays out of the container.
+  const mounts = files.map((path) => ({
+    type: "bind",
+    source: pathIn(guest, path),
+    target: inContainer(path),
+    read_only: true,
+  }));
+  return {
+    ...controller,
+    command: [...command, literal(`--workload=${inContainer(file)}`)],
+    environment: {
+      ...Object.fromEntries(variables.map((name) => [name, null])),
+      ...base.environment,
+    },
+    networks: [...base.networks, ...networks],
+    volumes: [...listOf(base.volumes), ...literal(mounts)],
+  };
+}
+
+/** Gives files the same relative paths under /workload, since they refer to each other so. */
+function placesOf(files: readonly string[]): (path: string) => string {
+  let common = dirname(files[0] ?? "");
+  const isOutside = (path: string): boolean => relative(common, path).split(sep)[0] === "..";
+  while (files.some(isOutside)) common = dirname(common);
+  return (path) => posix.join("/workload", ...relative(common, path).split(sep));
+}
+
+/** It keeps the image and the environment, so the image's client programs work there. */
+function placeholderOf(member: Member, guest: ComposeGuest): object {
+  const awaited = ["controller", "host-a", "host-b", "switch-a", "switch-b"];
+  const mirrored = mirroredMountsOf(member, guest);
+  const mounts = member.settings.volumes
+    .filter((mount) => !mirrored.includes(mount))
+    .map((mount) => (mount.type === "bind" ? readOnlyMountOf(mount, guest) : mount));
+  // `up --wait` accepts an exit only of a service whose completion another one waits for.
+  const mustComplete = Object.values(guest.config.services).some(
+    (service) => service.depends_on[member.name]?.condition === "service_completed_successfully",
+  );
+  return {
+    ...without(["ports", "labels", "links"]),
+    entrypoint: mustComplete ? [BUSYBOX, "true"] : [BUSYBOX, "sleep", "inf"],
+    command: [],
+    init: true,
+    restart: "no",
+    stop_signal: "SIGTERM",
+    networks: replacing(["clients"]),
+    volumes: replacing([`${RUNTIME_VOLUME}:${RUNTIME}:ro`, ...literal(mounts)]),
+    healthcheck: replacing({ test: ["CMD", BUSYBOX, "true"], interval: "2s" }),
+    depends_on: Object.fromEntries(awaited.map((name) => [name, HEALTHY])),
+  };
+}

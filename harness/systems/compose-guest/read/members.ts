@@ -1,0 +1,98 @@
+/** Chooses the members of a compose guest: the services that run on the pair. */
+import { basename } from "node:path";
+import { invariant } from "../../../../node/core/invariant.ts";
+import type { ServiceConfig } from "../../../docker/file/deployment.ts";
+import { withoutIdle } from "../../../docker/file/left-out.ts";
+import { nodesOf, type StackNode } from "../../../docker/file/stack.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import { escapeLines } from "../../../support/input/escape.ts";
+import type { Invocation } from "../servers/server.ts";
+import { invocationOf, listOf, withDependencies } from "./fields.ts";
+import { type Image, imageOwnerOf } from "./images.ts";
+import { joinGuest } from "./name.ts";
+import { type Problem, problemsOfSettings } from "./refusals.ts";
+import type { GuestSource } from "./source.ts";
+
+export type Options = Readonly<Record<string, unknown>>;
+
+/** It holds secrets. */
+export interface Member {
+  readonly name: string;
+  readonly node: StackNode;
+  readonly settings: ServiceConfig;
+  readonly image: Image;
+  readonly invocation: Invocation;
+}
+
+export interface ComposeGuest extends GuestSource {
+  /** Each follows the members that it depends on. */
+  readonly members: readonly Member[];
+  /** The other services that start. */
+  readonly outside: readonly string[];
+}
+
+export function namesIn(list: unknown): readonly string[] {
+  return listOf(list).flatMap((text) => text.split(",").map((name) => name.trim()));
+}
+
+/** @throws HarnessError BAD_SCENARIO, COMPOSE_FAILED */
+export function chooseMembers(source: GuestSource, options: Options = {}): ComposeGuest {
+  const { config, listed } = source;
+  const without = namesIn(options["without"]);
+  const both = listed.find((name) => without.includes(name));
+  if (both !== undefined) {
+    const hint = "Leave it out of --without.";
+    throw new HarnessError("BAD_SCENARIO", `--without: ${both} is the protected service`, { hint });
+  }
+  // This refuses an unknown name.
+  if (without.length > 0) withoutIdle(config, without);
+  const started = source.active.filter((name) => !without.includes(name));
+  const chosen = listed.length === 0 ? started : listed;
+  const names = withDependencies(config, chosen).filter((name) => chosen.includes(name));
+  const problems = Object.entries(config.services)
+    .filter(([name]) => names.includes(name))
+    .flatMap(([name, service]) => problemsOfSettings(name, service));
+  if (names.length === 0) problems.push({ text: "None of its services would start" });
+  refuseGuest({ ...source, members: names.map((name) => ({ name })) }, problems);
+  const members = names.map((name) => memberOf(name, source));
+  return { ...source, members, outside: started.filter((name) => !names.includes(name)) };
+}
+
+function memberOf(name: string, { config, images }: GuestSource): Member {
+  const node = nodesOf(config).find(({ service }) => service === name);
+  const image = images.get(imageOwnerOf(name, config));
+  if (image instanceof HarnessError) throw image;
+  invariant(node !== undefined && image !== undefined, "a member is one container with an image");
+  return {
+    name,
+    node,
+    settings: node.config,
+    image,
+    invocation: invocationOf(node.config, image.config),
+  };
+}
+
+type Refused = GuestSource & { readonly members: readonly Pick<Member, "name">[] };
+
+/** @throws HarnessError BAD_SCENARIO if there is a problem, with the choice of services that avoids it */
+export function refuseGuest(guest: Refused, problems: readonly Problem[]): void {
+  if (problems.length === 0) return;
+  const { listed } = guest;
+  const services = `the service${listed.length === 1 ? "" : "s"} ${listed.join(", ")}`;
+  const list = escapeLines(problems.map(({ text }) => `\n  ${text}.`).join(""));
+  const message = `${listed.length === 0 ? "the stack" : services} cannot be protected:${list}`;
+  const hint = [...otherChoices(guest, problems), "See docs/reference/protected-service.md."];
+  throw new HarnessError("BAD_SCENARIO", message, { hint: hint.join("\n") });
+}
+
+function otherChoices(guest: Refused, problems: readonly Problem[]): readonly string[] {
+  const added = problems.flatMap(({ add }) => add ?? []);
+  const removed = new Set(problems.flatMap(({ remove }) => remove ?? []));
+  const kept = guest.members.map(({ name }) => name).filter((name) => !removed.has(name));
+  if (kept.length === 0 || added.length + removed.size === 0) return [];
+  // A run would refuse most such services outside the guest too.
+  if (guest.isIsolated && guest.listed.length === 0)
+    return [`If the test can do without: --without ${[...removed].join(",")}`];
+  const other = joinGuest(`./${basename(guest.file)}`, [...new Set([...kept, ...added])]);
+  return [`Or protect other services: --guest ${other}`];
+}

@@ -1,0 +1,30 @@
+# shellcheck shell=dash
+# The main process of a host's container. It prepares all that a takeover would otherwise wait for,
+# and runs the host's agent.
+# Usage: host.sh <host>
+set -eu
+export PATH="$PATH:/usr/sbin:/sbin"
+scripts=${0%/*}
+plan=/tmp/plan
+
+node "$scripts/../prepare/main.js"
+unset FAULTLINE_MANIFEST
+cp /sbin/docker-init "$plan/init"
+# set-up.sh deletes no root that is locked.
+while read -r root; do flock -sF "$root" busybox sleep inf & done <"$plan/roots"
+
+# A container gets no nodes for loop devices, and the kernel may hand out any number.
+for number in $(seq 0 255); do mknod -m 600 "/dev/loop$number" b 7 "$number"; done
+sh "$scripts/network.sh"
+
+# `docker compose down` is no power loss: the guest stops first, while its disk still works.
+# boot.sh reads the pipe, and holds the lock until the guest's writes are on the mirror.
+mkfifo "$plan/stop"
+exec 3<>"$plan/stop"
+trap 'echo >&3; flock "$plan/lock" sleep 0; exit 0' TERM
+
+# The host is the same user as the controller, which reads its disk. Only its sandbox becomes root.
+chown node "/proc/$$/fd/1"
+/usr/bin/setpriv --reuid=node --regid=node --clear-groups \
+  --inh-caps=+setuid,+setgid --ambient-caps=+setuid,+setgid faultline-agent "$1" 3>&- &
+wait $!

@@ -1,0 +1,45 @@
+/**
+ * Follows the supervisor of a compose guest through one boot, and turns its reports into events.
+ * harness/systems/compose-guest/README.md lists the reports.
+ */
+import type { Report } from "./supervisor.ts";
+
+export class Members {
+  /** Resolves once the supervisor lets clients in. */
+  readonly ready: Promise<void>;
+  readonly #report: Report;
+  /** What each member is waiting for. */
+  readonly #awaited = new Map<string, string>();
+  #onReady: (() => void) | undefined;
+
+  constructor(report: Report) {
+    this.#report = report;
+    this.ready = new Promise((resolve) => {
+      this.#onReady = resolve;
+    });
+  }
+
+  /** Such as `db to be healthy`. Empty if the supervisor waits for nothing. */
+  get awaited(): string {
+    return [...new Set(this.#awaited.values())].join(", and ");
+  }
+
+  take(line: string): void {
+    const [kind, member = "", ...words] = line.split(" ");
+    if (kind === "awaits") this.#awaited.set(member, words.join(" "));
+    else if (kind === "member") this.#takeState(member, words);
+    else if (kind === "ready") {
+      this.#awaited.clear();
+      this.#onReady?.();
+    }
+  }
+
+  #takeState(member: string, [state = "", status]: readonly string[]): void {
+    if (["started", "listening", "completed"].includes(state)) this.#awaited.delete(member);
+    this.#report("guest-member", {
+      member,
+      state,
+      ...(status !== undefined && { status: Number(status) }),
+    });
+  }
+}

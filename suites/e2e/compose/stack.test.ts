@@ -1,0 +1,56 @@
+/** A whole stack as one guest. suites/long/protected has its live cluster. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { copyOfGallery } from "../../support/protected-stack.ts";
+import { sampled } from "../../support/size.ts";
+import {
+  allText,
+  checksOf,
+  inProject,
+  latestVerdict,
+  leftOf,
+  projectIn,
+} from "../../support/stacks.ts";
+
+const options = { skip, timeout: 600_000 };
+t.setTimeout(4 * options.timeout);
+const STACK = "--guest ./compose.yml --workload ./requests.http --rate 5";
+const flat = (text: string): string => text.replaceAll(/\s+/g, " ");
+
+await t.test("a stack survives the loss of its site", { ...options }, async (t) => {
+  const cwd = copyOfGallery(t);
+  const { status, out, err } = await inProject(cwd, `run splitsite/site-loss ${STACK}`);
+  t.comment(out);
+  t.equal(status, 0, "exit status", { err });
+  t.match(checksOf(latestVerdict(cwd)), { durability: /^pass/, members: /^pass: none of 6/ });
+  t.match(flat(out), /came from site b.*recovery [\d,.]+ ms \(db [\d,.]+ ms, then front /);
+  t.notMatch(allText(join(cwd, ".faultline")), /open-sesame|cache-word/);
+  t.same(await leftOf(projectIn(err)), []);
+});
+
+const UNFLUSHED = [
+  ["FLUSH=off", "uploads of worker, front"],
+  ["APPENDFSYNC=no", "/data of cache"],
+  ["COMMIT=off", "data of db"],
+] as const;
+
+for (const [setting, volume] of sampled(UNFLUSHED, 1)) {
+  await t.test(
+    `with ${setting} it loses writes, and names the volume`,
+    { ...options },
+    async (t) => {
+      const cwd = copyOfGallery(t);
+      writeFileSync(join(cwd, ".env"), setting);
+      const { status, out, err } = await inProject(
+        cwd,
+        `run level2/kill-active ${STACK} --workload-option drainMs=2s`,
+      );
+      t.comment(out);
+      t.equal(status, 1, "exit status", { err });
+      t.ok(latestVerdict(cwd).lost.acknowledged > 0, "writes are lost");
+      t.same(flat(out).match(/(?<=The volume ).*?(?= had no flush)/g), [volume]);
+    },
+  );
+}
