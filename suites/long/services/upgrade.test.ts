@@ -1,12 +1,12 @@
-/** A protected Redis that release 15d05feb set up and wrote to starts with its data. */
+/** A protected Redis that an earlier release set up and wrote to starts with its data. */
 import { join } from "node:path";
 import t from "tap";
 import { unpackData, unpacked } from "../../compat/fixtures.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
-import { eventually, withProtected } from "../../support/protected-stack.ts";
+import { edit, eventually, withProtected } from "../../support/protected-stack.ts";
 
-t.setTimeout(600_000);
+t.setTimeout(1_200_000);
 
 const RESTORE = `put() { install -o node -g node -m 600 "$@"; }; cd /fixture
   put a.disk guest /data/a && put b.disk guest /data/b && put q1.store /data/q1`;
@@ -32,5 +32,55 @@ await t.test(
         "on both disks",
       );
     });
+  },
+);
+
+/** Its Redis has a named volume, a bound folder and 40 anonymous volumes, each with a file. */
+await t.test(
+  "db grows to the whole stack, and its migration is killed halfway",
+  { skip, timeout: 600_000 },
+  (t) => {
+    const folder = t.testdir(unpacked("bbc9cac5/service"));
+    const fixture = join(folder, "volume");
+    unpackData(fixture, "bbc9cac5/service-volume");
+    const other = "{ image: redis:7.2-alpine, volumes: [data:/shared] }";
+    edit(folder, "compose.yml", "services:", `services:\n  another: ${other}`);
+    const flags = "--guest ./compose.yml --option client=redis://db";
+    return withProtected(
+      t,
+      folder,
+      async (stack) => {
+        const mount = `--volume=${fixture}:/fixture:ro`;
+        await stack.compose(
+          "run --rm -T --no-deps",
+          mount,
+          "faultline-setup",
+          "sh",
+          "-ec",
+          RESTORE,
+        );
+        // Each move then waits for the standby, which leaves time for the kill.
+        stack.env["FAULTLINE_DISTANCE"] = "5000km";
+        await stack.compose("up -d controller switch-a switch-b");
+        const moves = async (): Promise<number> =>
+          (await stack.compose("logs host-a host-b")).split("moved its data").length - 1;
+        await eventually(moves);
+        await stack.compose("kill host-a host-b");
+        const moved = await moves();
+        t.ok(moved < 41, `${moved} of 42 volumes had moved`);
+        await stack.up();
+        const active = await stack.redundant();
+        const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
+        t.equal(await askGuest(at, "GET", "written-by"), "bbc9cac5");
+        const script =
+          'for path in /archive /more/*; do read -r text <$path/file && [ "$text" = $path ] && printf x; done';
+        t.equal(await stack.inMember(active, "db", script), "x".repeat(41));
+        t.equal(
+          await stack.inMember(active, "another", "echo /shared/app* /data/app*"),
+          "/shared/appendonlydir /data/app*",
+        );
+      },
+      flags,
+    );
   },
 );
