@@ -23,13 +23,18 @@ import { addStartCommands } from "./start/start-program.ts";
 const INTRODUCTION = `Break a pair of hosts under load, and measure downtime, lost writes and the
 divergence of their disks. It has three uses:
 
-1. Test failover, here or in CI
-   faultline run smoke --reporter html          a crash and a partition
-   faultline run level2 level3 --reporter html  every failover case
-2. Run a local cluster, and break it by hand
-   faultline up
+1. Test failover in CI
+   faultline run level2/kill-active --guest ./compose.yml#db \\
+     --workload ./requests.http
+2. Run a local cluster
+   faultline init --guest ./compose.yml#db --workload ./requests.http
+   export COMPOSE_FILE=compose.yml:faultline.yml
+   docker compose up -d --wait
 3. Find how far apart two sites can be
-   faultline limits --distance 0..600mi
+   faultline limits --guest ./compose.yml#db --workload ./requests.http \\
+     --distance 150mi --objective "request p95 < 300ms"
+
+Without Docker or an application, try: faultline run smoke --reporter html
 
 Level 1 restarts the VM on another host, from shared storage.
 Level 2 mirrors its disk: after a failure, the standby boots the VM.

@@ -63,6 +63,8 @@ Each run writes its plan, history, events, verdict and logs to <out>/runs/.
 The results of all runs go to <out>/summary.json. See docs/reference/ci.md.
 
 Examples:
+  faultline run level2/kill-active --guest ./compose.yml#db \\
+    --workload ./requests.http
   faultline run smoke --reporter html
   faultline run level2 level3 --bed sim --reporter html
   faultline run level2/kill-active

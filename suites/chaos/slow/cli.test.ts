@@ -260,7 +260,10 @@ await t.test("list and doctor print text and JSON", async (t) => {
   const listed = parsed((await faultline(["list", "--json"])).out);
   t.match(listed, { schema: 1, faults: [{}, {}] });
   t.match(JSON.stringify(listed["scenarios"]), /"level2\/isolate-active"/);
-  const doctor = await faultline(["doctor"], { FAULTLINE_TOXIPROXY: "embedded" });
+  const noEngine = { DOCKER_HOST: `unix://${join(cwd, "none.sock")}` };
+  const doctor = await faultline(["doctor"], { ...noEngine, FAULTLINE_TOXIPROXY: "embedded" });
+  t.match(doctor.out, /^Can it run.*\n +no +Test failover[^$]*warn +Docker engine/);
+  t.match(doctor.out, "Not ready for your compose file");
   t.equal(doctor.status, 0, doctor.out);
   t.match(doctor.out, /ok +node[^$]*proxy +round trip through embedded/);
   for (const [dead, name] of [
@@ -268,7 +271,7 @@ await t.test("list and doctor print text and JSON", async (t) => {
     ["/bin/true", "proxy"],
     ["http://127.0.0.1:9", "proxy"],
   ] as const) {
-    const sick = await faultline(["doctor", "--json"], { FAULTLINE_TOXIPROXY: dead });
+    const sick = await faultline(["doctor", "--json"], { ...noEngine, FAULTLINE_TOXIPROXY: dead });
     t.equal(sick.status, 3, dead);
     const { isReady, findings } = parsed(sick.out);
     t.equal(isReady, false);
@@ -280,7 +283,7 @@ await t.test("list and doctor print text and JSON", async (t) => {
 
 await t.test("doctor warns when the load exceeds the number of cores", (t) => {
   t.match(judgeCores(2, 0.9), { state: "ok", hint: null });
-  t.match(judgeCores(2, 1.9), { state: "warn", found: "2, load 1.9", hint: /unreliable/ });
+  t.match(judgeCores(2, 1.9), { state: "warn", found: "2, 1.9 busy", hint: /unreliable/ });
   t.match(judgeCores(2, 11, 64), { state: "ok", found: "2 (limited; the machine has 64)" });
   t.match(judgeCores(1, 0), { state: "warn" });
   t.end();

@@ -1,7 +1,7 @@
 /**
  * `faultline doctor`: checks prerequisites and timing noise. Most checks concern the test bed
- * `local`, which runs a cluster as processes on this machine. Installs nothing and removes the
- * files it writes.
+ * `local`, which runs a cluster as processes on this machine. It removes the files it writes, and
+ * installs nothing but Toxiproxy's image, in which it tries Docker's devices.
  */
 
 import { accessSync, constants } from "node:fs";
@@ -25,9 +25,11 @@ import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/q
 import { requireIsolationTools } from "../../../../harness/systems/vm/guests/native/isolation-tools.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../../shared/shell.ts";
-import type { Finding } from "./finding.ts";
+import { diagnoseDocker } from "./docker.ts";
+import { type Finding, findOptional, type OptionalFinding } from "./finding.ts";
 import { measureFlush, measureMachine, measureProxy, type Times } from "./measure.ts";
 import { diagnoseSites } from "./sites.ts";
+import { judgeUses, type Use } from "./uses.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -107,7 +109,7 @@ async function checkLoopback(): Promise<Finding> {
  */
 export function judgeCores(cores: number, load: number, machineCores: number = cores): Finding {
   const limit = cores < machineCores ? ` (limited; the machine has ${machineCores})` : "";
-  const found = `${cores}${limit}, load ${load.toFixed(1)}`;
+  const found = `${cores}${limit}, ${load.toFixed(1)} busy with other work`;
   if (cores < CORES_MIN) {
     return judged("cores", found, `Real-time measurements need ${CORES_MIN} cores. Use --bed sim.`);
   }
@@ -197,14 +199,7 @@ function textOf({ p50, p95, max, n }: Times): string {
   return `p50 ${p50.toFixed(2)}, p95 ${p95.toFixed(2)}, max ${max.toFixed(2)} ms (n = ${n})`;
 }
 
-interface Server {
-  readonly name: string;
-  readonly state: "ok" | "warn";
-  readonly found: string;
-  readonly hint: string | null;
-}
-
-const ONLY_ON_LINUX: Server = {
+const ONLY_ON_LINUX: OptionalFinding = {
   name: "other servers",
   state: "warn",
   found: "adapters such as --system etcd, native guests and VM images need Linux",
@@ -212,7 +207,7 @@ const ONLY_ON_LINUX: Server = {
 };
 
 /** Looks for optional software. Only some runs need it, so its absence is a warning. */
-export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
+export function findServers(env: StartContext["env"]): Promise<readonly OptionalFinding[]> {
   if (process.platform !== "linux") return Promise.resolve([ONLY_ON_LINUX]);
   const systems = SYSTEMS.filter(({ servers }) => servers?.installed !== undefined);
   return Promise.all([
@@ -241,14 +236,27 @@ export function findServers(env: StartContext["env"]): Promise<readonly Server[]
   ]);
 }
 
-async function find(name: string, user: string, look: () => Promise<string>): Promise<Server> {
-  try {
-    return { name, state: "ok", found: await look(), hint: null };
-  } catch (error: unknown) {
-    if (!(error instanceof HarnessError)) throw error;
-    const found = `${error.message}; only ${user} needs it`;
-    return { name, state: "warn", found, hint: error.hint };
-  }
+async function find(
+  name: string,
+  user: string,
+  look: () => Promise<string>,
+): Promise<OptionalFinding> {
+  const finding = await findOptional(name, look);
+  if (finding.state === "ok") return finding;
+  return { ...finding, found: `${finding.found}; only ${user} needs it` };
+}
+
+interface Diagnosis {
+  /** Absent with `--ssh`. */
+  readonly uses?: readonly Use[];
+  readonly findings: readonly Finding[];
+}
+
+async function diagnoseHere(folder: string, env: Env): Promise<Diagnosis> {
+  // A container's start would disturb the measurements.
+  const machine = await diagnose(folder, env);
+  const docker = await diagnoseDocker(env);
+  return { uses: judgeUses(docker, machine), findings: [...docker, ...machine] };
 }
 
 /** @returns the exit status: 0 when nothing is missing, else 3 */
@@ -257,28 +265,41 @@ export async function doctorCommand(
   shell: Shell,
 ): Promise<number> {
   const folder = resolve(shell.cwd, options.out);
-  const findings =
+  const diagnosis =
     options.ssh === undefined
-      ? await diagnose(folder, shell.env)
-      : await diagnoseSites(options.ssh, folder, shell);
-  const isReady = findings.every(({ state }) => state !== "missing");
-  if (options.json) shell.out(`${JSON.stringify({ schema: 1, isReady, findings }, null, 2)}\n`);
-  else shell.out(render(findings, isReady, shell));
+      ? await diagnoseHere(folder, shell.env)
+      : { findings: await diagnoseSites(options.ssh, folder, shell) };
+  const isReady = diagnosis.findings.every(({ state }) => state !== "missing");
+  if (options.json) shell.out(`${JSON.stringify({ schema: 1, isReady, ...diagnosis }, null, 2)}\n`);
+  else shell.out(render(diagnosis, isReady, shell));
   return isReady ? STATUS.done : STATUS.crashed;
 }
 
-function render(findings: readonly Finding[], isReady: boolean, { outScreen }: Shell): string {
+function render(
+  { uses = [], findings }: Diagnosis,
+  isReady: boolean,
+  { outScreen }: Shell,
+): string {
   const paint = painter(outScreen);
   const colours = { ok: "green", warn: "yellow", missing: "red" } as const;
   const margin = " ".repeat(26);
   const lines = findings.flatMap(({ name, state, found, hint }) => {
-    const texts = [found, ...(hint === null ? [] : [hint])];
+    const texts = [...found.split("\n"), ...(hint === null ? [] : [hint])];
     const [first = "", ...rest] = texts.flatMap((text) =>
       wrap(escapeControls(text), outScreen.width - margin.length),
     );
     const head = `  ${paint(colours[state], state.padEnd(8))}${name.padEnd(16)}`;
     return [head + first, ...rest.map((line) => margin + line)];
   });
-  const last = isReady ? "Ready to run." : "Not ready: fix the items marked missing.";
-  return `${[...lines, "", last].join("\n")}\n`;
+  const ofUses = uses.flatMap(({ name, canRun, needs, instead }) => [
+    `  ${canRun ? paint("green", "yes") : paint("red", "no ")}     ${name}`,
+    ...(canRun ? [] : [`          See below: ${needs.join(", ")}.`]),
+    ...(instead === null ? [] : [`          Without Docker: ${instead}`]),
+  ]);
+  const opening = uses.length === 0 ? [] : ["Can it run on your compose file?", ...ofUses, ""];
+  const ready = uses.every(({ canRun }) => canRun)
+    ? "Ready to run."
+    : "Not ready for your compose file. Built-in guests and the simulator can run.";
+  const last = isReady ? ready : "Not ready: fix the items marked missing.";
+  return `${[...opening, ...lines, "", last].join("\n")}\n`;
 }

@@ -25,6 +25,12 @@ export async function requireEngine(env: Env): Promise<void> {
   const { printed, failure } = await askEngine(env);
   if (failure !== null) throw failure;
   refusePodman(printed);
+  await requireRootEngine(env);
+  await requireDevices(env);
+}
+
+/** @throws HarnessError NO_DOCKER */
+export async function requireRootEngine(env: Env): Promise<void> {
   const { stdout } = await attemptWith(env)([
     "docker",
     "info",
@@ -36,11 +42,10 @@ export async function requireEngine(env: Env): Promise<void> {
     const hint = "Use an engine that runs as root: `docker context ls` lists yours.";
     throw new HarnessError("NO_DOCKER", message, { hint });
   }
-  await requireDevices(env);
 }
 
 /** The engine may be in a VM, so a container has to try. The cluster needs this image anyway. */
-async function requireDevices(env: Env): Promise<void> {
+export async function requireDevices(env: Env): Promise<void> {
   const image = shippedCluster().services["toxiproxy"]?.image ?? "";
   const tryWith = (...devices: readonly string[]): Promise<Outcome> => {
     const flags = devices.map((device) => `--device=${device}`);
