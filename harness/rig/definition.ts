@@ -187,6 +187,8 @@ export interface StarterTarget {
 export interface Entrance {
   /** The origin of an HTTP server, or the URL of a protocol's client. */
   readonly url: string;
+  /** The same server at `localhost`, if the file publishes its port. */
+  readonly publishedUrl?: string;
   /** Where the port was found, such as `its health check`. */
   readonly evidence: string;
 }

@@ -14,8 +14,19 @@ export const LAUNCHERS: Readonly<Record<ManagerName, string>> = {
   yarn: "yarn faultline",
 };
 
-/** Starts the installed Faultline. npx refuses to run in a project that names another manager. */
-export const FAULTLINE: string = LAUNCHERS[ownManager()];
+/**
+ * Where a project installs Faultline apart from its application. Workspace globs, compilers and
+ * test runners skip a folder whose name starts with a dot.
+ */
+export const TOOL_FOLDER = ".ci/faultline";
+
+/**
+ * Starts the installed Faultline. npx refuses to run in a project that names another manager, and
+ * does not look into the tool folder, which the user has put on PATH.
+ */
+export const FAULTLINE: string = import.meta.url.includes(`/${TOOL_FOLDER}/node_modules/`)
+  ? "faultline"
+  : LAUNCHERS[ownManager()];
 
 /**
  * Runs the command that follows as root, with the caller's variables. They are named one by one,

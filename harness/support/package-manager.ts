@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 const MANAGERS = ["pnpm", "yarn", "npm"] as const;
 export type ManagerName = (typeof MANAGERS)[number];
 
-const LOCK_FILES: ReadonlyMap<string, ManagerName> = new Map([
+export const LOCK_FILES: ReadonlyMap<string, ManagerName> = new Map([
   ["pnpm-lock.yaml", "pnpm"],
   ["yarn.lock", "yarn"],
   ["package-lock.json", "npm"],

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative, resolve, sep } from "node:path";
 import { execa } from "execa";
-import { shortPath } from "../../../harness/support/command-line.ts";
+import { shortPath, TOOL_FOLDER } from "../../../harness/support/command-line.ts";
 import { managerAt } from "../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { TestCase } from "../../../reports/ci/summary.ts";
@@ -140,6 +140,10 @@ export function tapIn(cwd: string): string {
     return find.resolve("tap/package.json").replace(/package\.json$/, "dist/esm/run.mjs");
   } catch {
     // tap is an optional peer dependency.
+    if (existsSync(join(cwd, TOOL_FOLDER))) {
+      const hint = `Keep your suites in ${TOOL_FOLDER}, and install tap and run them there.`;
+      throw new UsageError("tap is not installed here", hint);
+    }
     const manager = managerAt(cwd);
     const add = manager === "npm" ? "npm install --save-dev" : `${manager} add -D`;
     throw new UsageError("tap is not installed here", `Run: ${add} tap`);

@@ -22,6 +22,10 @@ export interface Sources {
   readonly text: string;
   /** Of all env files that Compose may interpolate from. A name may occur several times. */
   readonly variables: readonly Variable[];
+  /** The paths of those compose files. */
+  readonly files: readonly string[];
+  /** The paths of the env files, secrets, configs and mounts that they name. Some may not exist. */
+  readonly privateFiles: readonly string[];
 }
 
 const FILE_BYTES_MAX = 1_048_576;
@@ -46,12 +50,16 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
     [...named, ".env", resolve(project, ".env")].map((path) => resolve(path)),
   );
   const texts = new Map<string, string>();
+  const mentioned: string[] = [];
   const visit = (file: string, folder: string): void => {
     if (texts.has(file)) return;
     texts.set(file, contentOf(file));
     const paths = (value: unknown): readonly string[] =>
       [value].flat().flatMap((file) => (typeof file === "string" ? resolve(folder, file) : []));
-    const { include, services } = fieldsOf(parsed(texts.get(file) ?? ""));
+    const { include, services, secrets, configs } = fieldsOf(parsed(texts.get(file) ?? ""));
+    for (const grant of [secrets, configs].flatMap((all) => Object.values(fieldsOf(all))))
+      mentioned.push(...paths(fieldsOf(grant)["file"]));
+    mentioned.push(...paths(Object.values(fieldsOf(services)).flatMap(filesOfService)));
     for (const entry of [include ?? []].flat()) {
       const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);
       const [inner = dirname(paths(path)[0] ?? file)] = paths(given);
@@ -67,7 +75,25 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const read = (path: string) =>
     parseEnv(contentOf(path).replace(/^\ufeff?[ \t]*([\w.-]+)[ \t]*(?:=|: )/gm, "$1="));
   const variables = [...envFiles].flatMap((path) => Object.entries(read(path)));
-  return { text: [...texts.values()].join("\n"), variables };
+  return {
+    text: [...texts.values()].join("\n"),
+    variables,
+    files: [...texts.keys()],
+    privateFiles: [...envFiles, ...mentioned],
+  };
+}
+
+function filesOfService(service: unknown): readonly unknown[] {
+  const { env_file: envFiles, volumes } = fieldsOf(service);
+  const required = [envFiles].flat().filter((entry) => fieldsOf(entry)["required"] !== false);
+  return [
+    ...required.map((entry) => fieldsOf(entry)["path"] ?? entry),
+    ...[volumes]
+      .flat()
+      .map((mount) =>
+        typeof mount === "string" ? mount.split(":")[0] : fieldsOf(mount)["source"],
+      ),
+  ];
 }
 
 function parsed(text: string): unknown {

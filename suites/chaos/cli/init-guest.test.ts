@@ -1,9 +1,11 @@
 /** The request file and the workflow of `init --guest`. */
-import { existsSync, readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import * as v from "valibot";
 import { writeGuestStarter } from "../../../chaos/cli/start/init/guest-starter.ts";
+import { writeStarter } from "../../../chaos/cli/start/init/starter.ts";
 import { configSchema } from "../../../harness/docker/file/deployment.ts";
 import { scriptsOf } from "../../support/workflow.ts";
 
@@ -15,6 +17,7 @@ const STACK = {
 const WORKFLOW = ".github/workflows/faultline-failover.yml";
 
 function init(cwd: string, services: object, file = "compose.yml", choices = {}) {
+  appendFileSync(join(cwd, file), "");
   const config = v.parse(configSchema, { name: "shop", services });
   const service = { listed: ["db"], file: join(cwd, file), config };
   return writeGuestStarter({ service, ...choices }, { cwd, env: {} });
@@ -76,3 +79,55 @@ await t.test("a project that no workflow can describe gets a note", async (t) =>
   t.match((await init(cwd, STACK)).notes.join(), /No workflow was written: .*not valid JSON/);
   t.notOk(existsSync(join(cwd, ".github")));
 });
+
+const INSTALLED = {
+  "package.json": '{ "dependencies": { "faultline": "file:faultline-1.tgz" } }',
+  "package-lock.json": "{}",
+  "faultline-1.tgz": "",
+};
+
+for (const [folder, files] of [
+  [".ci/faultline", { "package.json": "{}", "yarn.lock": "", ".ci": { faultline: INSTALLED } }],
+  [".", INSTALLED],
+] as const) {
+  await t.test(`the workflows install Faultline where it is: ${folder}`, async (t) => {
+    const cwd = t.testdir({ ".git": {}, ...files });
+    const install = {
+      "working-directory": folder,
+      run: 'npm ci\necho "$PWD/node_modules/.bin" >> "$GITHUB_PATH"\n',
+    };
+    t.notMatch((await init(cwd, STACK)).notes.join(), "needs Faultline");
+    t.same(scriptsOf(cwd, "faultline-failover.yml", "failover")[0], install);
+    t.equal(runStepIn(cwd)?.["working-directory"], ".");
+    writeStarter(cwd);
+    t.same(scriptsOf(cwd, "chaos.yml", "smoke")[0], install);
+    t.ok(existsSync(join(cwd, folder, "suites/failover.test.mjs")), "a suite can import it");
+  });
+}
+
+await t.test("each needed file that Git ignores is named, until it is tracked", async (t) => {
+  const cwd = t.testdir({
+    ".ci": { faultline: INSTALLED },
+    ".gitignore": "*.tgz\n*.env\nkey\ndata\n",
+    "compose.yml":
+      "services: { db: { env_file: [db.env], volumes: [./data:/data] } }\nsecrets: { key: { file: key } }",
+    ...{ ".env": "", "db.env": "", "unused.env": "", key: "", data: {} },
+  });
+  execFileSync("git", ["init", "--quiet"], { cwd });
+  const notes = (await init(cwd, STACK)).notes.join();
+  t.match(notes, "needs: .ci/faultline/faultline-1.tgz. Add");
+  t.match(notes, "needs: .env, key, db.env. Let");
+  execFileSync("git", ["add", "--force", "."], { cwd });
+  t.notMatch((await init(cwd, STACK)).notes.join(), "Git ignores");
+});
+
+for (const [port, request] of [
+  [{ target: 8000, published: "8001" }, /^POST http:\/\/localhost:8001\/.*\nContent-Type/m],
+  [{ target: 8000 }, /^POST http:\/\/app:8000\/.*\nHost: localhost$/m],
+] as const) {
+  await t.test("the requests name localhost, which Django and Rails accept", async (t) => {
+    const cwd = t.testdir({ ".git": {} });
+    await init(cwd, { ...STACK, app: { ...STACK.app, ports: [port] } });
+    t.match(readFileSync(join(cwd, "requests.http"), "utf8"), request);
+  });
+}

@@ -65,7 +65,7 @@ await t.test("an application gets requests to fill in, and keeps its own", { ski
   const { out } = await init(cwd, "docker-compose.yml");
   t.match(out, "faultline run --system ./docker-compose.yml --workload ./requests.http\n");
   t.match(out, /created requests\.http[\s\S]*replace each \{\{FILL_IN/);
-  t.match(readFileSync(path, "utf8"), /^POST http:\/\/app:8080\/\{\{FILL_IN/m);
+  t.match(readFileSync(path, "utf8"), /^POST http:\/\/localhost:18080\/\{\{FILL_IN/m);
   t.notMatch(out + readFileSync(path, "utf8"), /correct-horse|battery-staple/);
   const run =
     "run stack-scenarios/restart-db.yaml --system docker-compose.yml --workload requests.http";

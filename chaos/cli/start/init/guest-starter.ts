@@ -1,6 +1,8 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { withOverride } from "../../../../harness/docker/file/config.ts";
+import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
@@ -9,9 +11,10 @@ import { joinGuest } from "../../../../harness/systems/compose-guest/read/name.t
 import type { GuestSource } from "../../../../harness/systems/compose-guest/read/source.ts";
 import { entrancesOf } from "../../../../harness/systems/external/entrances/starters.ts";
 import type { Shell } from "../../shared/shell.ts";
+import { type Needed, notesOnCheckout } from "./checkout.ts";
 import { projectAt } from "./project.ts";
-import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
-import { createAll, notesOnInstall, type Starter } from "./starter.ts";
+import { adviceOn, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import { createAll, type Starter } from "./starter.ts";
 import { FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
 export interface GuestChoices {
@@ -53,13 +56,19 @@ export async function writeGuestStarter(
     return ["--guest", joinGuest(shown(service.file), service.listed), ...requests, ...flags];
   };
   const offerRequests = (): Part => {
-    const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(url) });
+    const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0]) });
     const live = `To measure the application in the live cluster too, run init again with --workload. The cluster then keeps sending the write in ${REQUESTS_FILE}.`;
     return { files, notes: [...adviceOn(entrances, files[0]?.state === "created"), live] };
   };
+  const sources = sourcesOf({ files: withOverride([service.file]), envFile: [] }, env);
+  const requests = workload === undefined ? [] : [resolve(cwd, workload)];
+  const needed = {
+    files: [...sources.files, ...requests],
+    privateFiles: [...sources.privateFiles, ...requests.flatMap(settingsBeside)],
+  };
   const parts = [
     ...(isOffered ? [orNote("request file", offerRequests)] : []),
-    orNote("workflow", () => addWorkflow(folder, flagsIn(folder))),
+    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed)),
   ];
   const words = ["faultline", "run", FAILOVER_SCENARIOS[0], ...flagsIn(cwd)];
   return {
@@ -71,14 +80,15 @@ export async function writeGuestStarter(
   };
 }
 
-function addWorkflow(folder: string, flags: readonly string[]): Part {
+function addWorkflow(folder: string, flags: readonly string[], needed: Needed): Part {
   const project = projectAt(folder);
   const files = createAll(folder, guestWorkflow(project, flags));
   const line = flags.map(quoted).join(" ");
   const stale = files
     .filter(({ path, state }) => state === "kept" && !hasLine(join(folder, path), line))
     .map(() => `The workflow was kept, and may not run with ${line}. To replace it, delete it.`);
-  return { files, notes: [...stale, ...notesOnInstall(project)] };
+  const all = [...needed.files, ...files.map(({ path }) => join(folder, path))];
+  return { files, notes: [...stale, ...notesOnCheckout(project, { ...needed, files: all })] };
 }
 
 function hasLine(path: string, wanted: string): boolean {

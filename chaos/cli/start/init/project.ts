@@ -1,10 +1,10 @@
 /** Finds what a workflow must know of the user's project: its repository and its package manager. */
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { isFields } from "../../../../harness/record/parse.ts";
-import { LAUNCHERS } from "../../../../harness/support/command-line.ts";
+import { LAUNCHERS, TOOL_FOLDER } from "../../../../harness/support/command-line.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
-import { lockedBy, managerAt } from "../../../../harness/support/package-manager.ts";
+import { LOCK_FILES, lockedBy, managerAt } from "../../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 
 export interface PackageManager {
@@ -21,7 +21,7 @@ export interface Project {
   readonly folder: string;
   /** The root of its Git repository. Without one, the project's folder. */
   readonly repository: string;
-  /** The nearest folder with a package.json. */
+  /** The folder with the package.json that installs Faultline. */
   readonly package: string;
   /** The folder with the lock file. */
   readonly workspace: string;
@@ -30,17 +30,54 @@ export interface Project {
   readonly dependencies: readonly string[];
 }
 
-/** @throws UsageError if a package.json is not JSON */
+/**
+ * Faultline is in the tool folder, unless the application's own package has it.
+ * @throws UsageError if a package.json is not JSON
+ */
 export function projectAt(folder: string): Project {
+  const application = packageAt(folder);
+  if (application.dependencies.includes("faultline")) return application;
+  const above = foldersFrom(folder);
+  const tool =
+    above
+      .slice(0, above.indexOf(application.repository) + 1)
+      .map((path) => join(path, TOOL_FOLDER))
+      .find((path) => existsSync(join(path, "package.json"))) ?? join(folder, TOOL_FOLDER);
+  const manager = { ...npmIn(tool), faultline: "faultline" };
+  const dependencies = Object.keys(dependenciesIn(tool));
+  return { ...application, package: tool, workspace: tool, manager, dependencies };
+}
+
+/** The files from which a workflow installs Faultline. Some may not exist. */
+export function installFilesOf(project: Project): readonly string[] {
+  return [project.package, project.workspace].flatMap((folder) => {
+    const [, tarball = []] =
+      /^(?:file:)?(.+\.tgz)$/.exec(String(dependenciesIn(folder)["faultline"])) ?? [];
+    return ["package.json", ...LOCK_FILES.keys(), tarball]
+      .flat()
+      .map((file) => resolve(folder, file));
+  });
+}
+
+function dependenciesIn(folder: string): Readonly<Record<string, unknown>> {
+  const { dependencies, devDependencies } = manifestIn(folder);
+  return {
+    ...(isFields(dependencies) && dependencies),
+    ...(isFields(devDependencies) && devDependencies),
+  };
+}
+
+/**
+ * The project with its nearest package, from which the folder's scripts import.
+ * @throws UsageError if a package.json is not JSON
+ */
+export function packageAt(folder: string): Project {
   const above = foldersFrom(folder);
   const repository = above.find((path) => existsSync(join(path, ".git"))) ?? folder;
   const inside = above.slice(0, above.indexOf(repository) + 1);
   const own = inside.find((path) => existsSync(join(path, "package.json"))) ?? folder;
   const workspace = inside.find((path) => lockedBy(path).length > 0) ?? own;
-  const dependencies = [own, workspace]
-    .map(manifestIn)
-    .flatMap((manifest) => [manifest["dependencies"], manifest["devDependencies"]])
-    .flatMap((versions) => (isFields(versions) ? Object.keys(versions) : []));
+  const dependencies = [own, workspace].flatMap((path) => Object.keys(dependenciesIn(path)));
   const manager = managerIn(workspace, own === workspace);
   return { folder, repository, package: own, workspace, manager, dependencies };
 }
@@ -73,7 +110,6 @@ function manifestIn(folder: string): Readonly<Record<string, unknown>> {
 function managerIn(workspace: string, isRoot: boolean): PackageManager {
   const { packageManager, workspaces } = manifestIn(workspace);
   const [, version] = typeof packageManager === "string" ? packageManager.split("@") : [];
-  const locks = lockedBy(workspace);
   const name = managerAt(workspace);
   if (name === "pnpm") {
     const isWorkspace = isRoot && existsSync(join(workspace, "pnpm-workspace.yaml"));
@@ -89,7 +125,11 @@ function managerIn(workspace: string, isRoot: boolean): PackageManager {
     };
   }
   if (name === "yarn") return yarnIn(workspace, version, isRoot && workspaces !== undefined);
-  const install = locks.includes("npm") ? "npm ci" : "npm install";
+  return npmIn(workspace);
+}
+
+function npmIn(workspace: string): PackageManager {
+  const install = lockedBy(workspace).includes("npm") ? "npm ci" : "npm install";
   return { install: [install], add: "npm install --save-dev", faultline: LAUNCHERS.npm };
 }
 

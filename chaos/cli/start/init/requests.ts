@@ -1,4 +1,5 @@
 /** The requests.http that `init` writes for a compose file, and what it tells the user about it. */
+import { dirname, join } from "node:path";
 import type { Entrance } from "../../../../harness/rig/definition.ts";
 
 export const REQUESTS_FILE = "requests.http";
@@ -7,14 +8,16 @@ const OTHERS_MAX = 4;
 
 /**
  * Each placeholder is an unknown name, so a run refuses the file until all are replaced.
- * @param origin empty if it is not known
+ * Django and Rails refuse a service's name as the host, so the requests name localhost.
  */
-export function requestsFor(origin: string): string {
-  const at = origin || "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
+export function requestsFor(entrance: Entrance | undefined): string {
+  const host = entrance?.publishedUrl === undefined ? "\nHost: localhost" : "";
+  const at =
+    entrance?.publishedUrl ?? entrance?.url ?? "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
   return `# Faultline repeats the write during each fault, each time with a new id.
 # A reply with status 2xx acknowledges it. For a login, see docs/reference/http-files.md.
 # @name write
-POST ${at}/{{FILL_IN_WRITE_PATH}}
+POST ${at}/{{FILL_IN_WRITE_PATH}}${host}
 Content-Type: application/json
 
 {"{{FILL_IN_FIELD}}": "faultline-{{id}}"}
@@ -23,17 +26,23 @@ Content-Type: application/json
 # An acknowledged write is lost unless this reply holds its id. The request may
 # list all writes, or fetch one by the id or by a field of the write's reply.
 # @name read
-GET ${at}/{{FILL_IN_READ_PATH}}
+GET ${at}/{{FILL_IN_READ_PATH}}${host}
 `;
+}
+
+/** The files from which a request file takes its variables. */
+export function settingsBeside(requestFile: string): readonly string[] {
+  const names = [".env", "http-client.env.json", "http-client.private.env.json"];
+  return names.map((name) => join(dirname(requestFile), name));
 }
 
 /** @param isNew false if the user's own file was kept */
 export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean): string[] {
-  const urls = others.slice(0, OTHERS_MAX).map(({ url }) => url);
+  const urls = others.slice(0, OTHERS_MAX).map(({ url, publishedUrl = url }) => publishedUrl);
   const place =
     best === undefined
       ? "Faultline does not know the application's URL: the file does not show which port serves it."
-      : `The application seems to be at ${best.url} (from ${best.evidence}).`;
+      : `The application seems to be at ${best.publishedUrl ?? best.url} (from ${best.evidence}).`;
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
     "the path and body of a request that stores something",

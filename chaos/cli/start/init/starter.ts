@@ -2,6 +2,7 @@
 
 import { lstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import type { StarterTarget } from "../../../../harness/rig/definition.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
@@ -14,8 +15,9 @@ import { isModulePath } from "../../../../harness/support/user-module.ts";
 import { loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
-import { type Project, projectAt } from "./project.ts";
-import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
+import { notesOnCheckout } from "./checkout.ts";
+import { type Project, packageAt, projectAt } from "./project.ts";
+import { adviceOn, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
 import { pairWorkflow, stackWorkflow } from "./workflows.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
@@ -44,7 +46,22 @@ interface StarterFile {
  * @throws UsageError if a file cannot be written
  */
 export function writeStarter(folder: string): Starter {
+  const nearest = packageAt(folder);
   const project = projectAt(folder);
+  if (project.package === nearest.package || !project.dependencies.includes("faultline"))
+    return writePairStarter(nearest);
+  // A suite imports Faultline, so it must lie in the tool folder.
+  const tool = relative(folder, project.package);
+  const starter = writePairStarter({ ...project, folder: project.package });
+  return {
+    ...starter,
+    files: starter.files.map(({ path, state }) => ({ path: join(tool, path), state })),
+    commands: [`cd ${escapeControls(quoted(tool))}`, ...starter.commands],
+  };
+}
+
+function writePairStarter(project: Project): Starter {
+  const { folder } = project;
   const { faultline, add } = project.manager;
   const shipped = (path: string): string => readFileSync(join(packageRoot(), path), "utf8");
   const files = {
@@ -58,12 +75,9 @@ export function writeStarter(folder: string): Starter {
     ...(project.dependencies.includes("tap") ? [] : [`${add} tap`]),
     `${faultline} suite ${SUITE_FILE}`,
   ];
-  return { files: createAll(folder, files), commands, notes: notesOnInstall(project) };
-}
-
-export function notesOnInstall({ dependencies }: Project): readonly string[] {
-  if (dependencies.includes("faultline")) return [];
-  return ["The workflow needs Faultline in package.json: see docs/guides/install.md."];
+  const written = createAll(folder, files);
+  const needed = written.map(({ path }) => join(folder, path));
+  return { files: written, commands, notes: notesOnCheckout(project, { files: needed }) };
 }
 
 /** @param files texts by path */
@@ -118,7 +132,7 @@ export async function writeStackStarter(
     return [path, scenarioOf(node, commandOf(path))] as const;
   });
   const written = createAll(folder, {
-    ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(url) }),
+    ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(entrances[0]) }),
     ...Object.fromEntries(scenarios),
     [`${STACK_SCENARIOS}/${SCHEMA_FILE}`]: scenarioJsonSchema(),
     ...stackWorkflow(project, runFlags, scenarios.length > 0 ? STACK_SCENARIOS : null),
@@ -126,7 +140,11 @@ export async function writeStackStarter(
   const notes = isDatabase
     ? ["The file has only a database, so its own client writes and reads back."]
     : adviceOn(entrances, written[0]?.state === "created");
-  return { files: written, commands: [commandOf()], notes: [...notes, ...notesOnInstall(project)] };
+  const sources = sourcesOf({ files: stack?.files ?? [], envFile }, env);
+  const needed = [...sources.files, ...written.map(({ path }) => join(folder, path))];
+  const privateFiles = [...sources.privateFiles, ...settingsBeside(join(folder, REQUESTS_FILE))];
+  const missed = notesOnCheckout(project, { files: needed, privateFiles });
+  return { files: written, commands: [commandOf()], notes: [...notes, ...missed] };
 }
 
 function scenarioOf({ name }: StarterTarget, command: string): string {

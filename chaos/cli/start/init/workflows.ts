@@ -5,8 +5,8 @@
  * Steps that read the user's files run in the project's folder. Their results go to the root of the
  * repository, where the actions for caches and artifacts look.
  */
-import { relative, sep } from "node:path";
-import { AS_ROOT, quoted } from "../../../../harness/support/command-line.ts";
+import { join, relative, sep } from "node:path";
+import { AS_ROOT, quoted, TOOL_FOLDER } from "../../../../harness/support/command-line.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import type { Project } from "./project.ts";
 
@@ -262,7 +262,10 @@ function stepIn({ repository }: Project, folder: string): string {
 
 /** Keeps the workflows and caches of a monorepo's packages apart. */
 function suffixOf({ repository, folder }: Project): string {
-  const path = pathFrom(repository, folder);
+  const path = pathFrom(
+    repository,
+    folder.endsWith(`/${TOOL_FOLDER}`) ? join(folder, "../..") : folder,
+  );
   return path === "" ? "" : `-${path.replace(/[^\p{L}\p{N}_.]/gu, "-")}`;
 }
 

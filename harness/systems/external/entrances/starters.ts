@@ -18,6 +18,7 @@ import {
   WORKER,
   wordsIn,
 } from "../../../docker/file/kinds.ts";
+import { listPublished } from "../../../docker/file/published.ts";
 import { nodesNamed, type StackNode } from "../../../docker/file/stack.ts";
 import { readImage } from "../../../docker/image.ts";
 import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
@@ -78,7 +79,12 @@ export async function entrancesOf(
     const { port, evidence = "" } =
       best([]) ?? best(node.image === undefined ? [] : await exposedBy(node.image, env)) ?? {};
     const scheme = (port ?? 0) % 1_000 === 443 ? "https" : "http";
-    return port === undefined ? [] : { url: `${scheme}://${node.service}:${port}`, evidence };
+    if (port === undefined) return [];
+    const fixed = listPublished([node]).find(
+      ({ target, published }) => target === port && Number(published) > 0,
+    );
+    const local = fixed && { publishedUrl: `${scheme}://localhost:${fixed.published}` };
+    return { url: `${scheme}://${node.service}:${port}`, ...local, evidence };
   });
   return (await Promise.all(found)).flat();
 }
