@@ -48,7 +48,7 @@ await t.test("status and report give the figures of a freeze and a kill", async 
   await ended("exit of b");
   t.match(
     (await start("status")).stdout,
-    /exit of b\n +no reply for .*\d ms.*\n +stages +detect (.*\n)+ +outages .*\n +peak divergence .*\n +redundancy +after /,
+    /exit of b\n +no reply for .*\d ms.*\n +stages +detect (.*\n)+ +outages .*\n +peak divergence .*\n +redundancy +(after|lost \d+ times,) /,
   );
   t.match(await askGuest(vm, "INFO", "keyspace"), /keys=2\b/, "the probe adds no key");
 

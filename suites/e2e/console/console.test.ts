@@ -60,7 +60,7 @@ async function failover(t: Test, { page, cwd }: OpenConsole): Promise<void> {
   // The focus is still on the same button, which now starts the host.
   await page.keyboard.press("Enter");
   t.ok(await card(page, /redundant VMs1 of 1/));
-  t.ok(await card(page, /^divergence0 blocks.*redundancy after/));
+  t.ok(await card(page, /^divergence0 blocks.*redundancy (after|lost \d+ times)/));
   t.ok(await becomes(page, "healthy"));
 }
 
