@@ -7,17 +7,17 @@ import { readFileSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
 import { lanesOf, runScheduled } from "./test-schedule.mjs";
-import { canShareProcess, tierOf } from "./test-tiers.mjs";
+import { canShareProcess, isShort, tierOf } from "./test-tiers.mjs";
 
 /** Seconds by path below suites/. test-times.mjs refreshes them. */
 const TIMES = JSON.parse(readFileSync(new URL("test-times.json", import.meta.url), "utf8"));
 /** A file without a time may be long, so it starts before most others. */
 const UNMEASURED_SECONDS = 60;
-/** The files of a group have no stored times. */
+/** Short files have no stored times. */
 const SHORT_SECONDS = 1;
 
 /**
- * The short files of each group share a process. A process for each would spend most of its time
+ * The files of each group share a process. A process for each would spend most of its time
  * on loading and compiling. A file belongs to the first group that has its folder. Real-time files
  * have groups of their own, which hold their lanes.
  */
@@ -25,11 +25,13 @@ const GROUPS = [
   ["node/io"],
   ["harness/local", "harness/workload"],
   ["node/core"],
+  ["chaos/slow/limits", "reports/slow/limits"],
   ["harness", "node"],
   ["chaos", "failover", "compat", "reports", "project", "tools"],
 ];
 
 const pathOf = (file) => file.replace("dist/suites/", "").replace(/\.js$/, ".ts");
+const secondsOf = (path) => (isShort(path) ? SHORT_SECONDS : (TIMES[path] ?? UNMEASURED_SECONDS));
 const isQuick = (file) => tierOf(pathOf(file)) === "quick";
 
 function groupOf(file) {
@@ -63,13 +65,13 @@ function lowerPriority(child, priority) {
 }
 
 /** Runs one file, or the selected files of a group. */
-async function runFile({ file, args }, flags, isYielding, onFileEnd) {
+async function runFile({ file, args, seconds: usualSeconds }, flags, isYielding, onFileEnd) {
   const start = performance.now();
   const seconds = file.includes("/long/") ? TIMEOUT.long : TIMEOUT.other;
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, TAP_TIMEOUT: String(seconds) },
-    timeout: 1_000 * (seconds + GRACE),
+    timeout: 1_000 * (usualSeconds + seconds + GRACE),
     killSignal: "SIGKILL",
   });
   // Otherwise a file that only computes would starve the hosts of a real-time test beside it.
@@ -107,9 +109,7 @@ export async function runSuites(files, { report, onFileEnd }, flags) {
   const jobs = [...groups, ...alone].map((job) => ({
     ...job,
     lanes: [...new Set(job.own.map(pathOf).flatMap(lanesOf))],
-    seconds: groupOf(job.own[0])
-      ? job.own.length * SHORT_SECONDS
-      : (TIMES[pathOf(job.file)] ?? UNMEASURED_SECONDS),
+    seconds: job.own.map(pathOf).reduce((sum, path) => sum + secondsOf(path), 0),
     isQuick: job.own.every(isQuick),
   }));
   await runScheduled(jobs, async (job, isYielding) => {

@@ -11,8 +11,13 @@ export function tierOf(file) {
   return file.startsWith("failover/") || file.includes("/quick/") ? "quick" : "slow";
 }
 
-export function canShareProcess(file) {
+export function isShort(file) {
   return !/^(e2e|long|project\/package)\/|\/slow\//.test(file);
+}
+
+/** The first simulated sweep of a process takes several times as long as the later ones. */
+export function canShareProcess(file) {
+  return isShort(file) || /^(chaos|reports)\/slow\/limits\/(?!page\.)/.test(file);
 }
 
 /** Every tier with its files. `--slow` includes the quick tier, as does no flag. */

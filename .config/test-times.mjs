@@ -5,7 +5,7 @@
  * Usage: node .config/test-times.mjs <output of .ci/run or npm test>
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { canShareProcess } from "./test-tiers.mjs";
+import { isShort } from "./test-tiers.mjs";
 
 const TABLE = new URL("test-times.json", import.meta.url);
 const PASSED = /^ok - suites\/(.+) \(([\d.]+) s\)$/gm;
@@ -18,7 +18,7 @@ if (passed.length === 0) {
 }
 const times = JSON.parse(readFileSync(TABLE, "utf8"));
 for (const [, name, seconds] of passed) times[name] = Math.ceil(Number(seconds));
-const needsTime = (name) => existsSync(`suites/${name}`) && !canShareProcess(name);
+const needsTime = (name) => existsSync(`suites/${name}`) && !isShort(name);
 const names = Object.keys(times).filter(needsTime);
 writeFileSync(TABLE, `${JSON.stringify(times, names.sort(), 2)}\n`);
 console.log(`${names.length} times stored`);

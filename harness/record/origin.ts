@@ -8,13 +8,18 @@ import { availableResources } from "../support/resources.ts";
 /** Written when the package is built for installation. */
 export const COMMIT_FILE = "dist/COMMIT";
 
+/** A process keeps the code that it has loaded, so git is asked once. */
+const commits = new Map<string, string>();
+
 /** The commit of a checkout, or the one an installed package was built from, or `unknown`. */
 export function commitOf(packageRoot: string): string {
   const file = join(packageRoot, COMMIT_FILE);
-  return (
+  const commit =
+    commits.get(packageRoot) ??
     checkedOutCommit(packageRoot) ??
-    (existsSync(file) ? readFileSync(file, "utf8").trim() : "unknown")
-  );
+    (existsSync(file) ? readFileSync(file, "utf8").trim() : "unknown");
+  commits.set(packageRoot, commit);
+  return commit;
 }
 
 /** Ends in `-dirty` if there are uncommitted changes. Null outside a checkout. */

@@ -60,11 +60,12 @@ await t.test("a load that fills the link gets a no, and leaves no room for a res
 
 await t.test("an answer lists its assumptions, and marks the defaults", async (t) => {
   const dir = t.testdir({});
-  const { out } = await commandHere(
+  const { status, out } = await commandHere(
     dir,
     ..."limits --bed sim --level 2 --flush 2ms --verbose".split(" "),
     ...QUICK.split(" "),
   );
+  t.match({ status, out }, { status: 2, out: /^2 ms round trip: undecided\n/ }, "too few samples");
   t.match(out, /\n {2}write size +100 bytes \(default; --value-bytes\)\n/);
   t.match(out, /\n {2}flush +2ms\n/);
   t.match(out, /\n {2}time without distance +1 ms an operation plus its flush/);

@@ -71,13 +71,6 @@ await t.test("large commits share a flush too, and take their time on the link",
   t.ok(isNear(curve?.throughput?.value, bytes / cycleMs / 1_000), `${curve?.throughput?.value}`);
 });
 
-await t.test("a load beyond the link has no latency", async (t) => {
-  const flags = "--rtt 20ms --bandwidth 10Mbit --rate 300 --value-bytes 8KiB --points 2";
-  const { curve, reasons } = await ask(t.testdir({}), `${flags} --objective writep50<100ms`);
-  t.has(curve, { decision: { answer: "no" }, cost: { isSaturated: true } });
-  t.notMatch(reasons.join(), /adds/);
-});
-
 await t.test("packet loss saturates the log at TCP's steady rate", async (t) => {
   const flags = "--rtt 50ms --loss 0.1% --failure-timeout 3s --value-bytes 8KiB --rate 400";
   const { point } = await ask(t.testdir({}), `${flags} --points 2 --objective writep50<1s`);

@@ -7,7 +7,7 @@ import { withLink } from "../../../../chaos/experiments/limits/question/ping/lin
 import { parsePing } from "../../../../chaos/experiments/limits/question/ping/output.ts";
 import { timelineOf } from "../../../../chaos/experiments/limits/question/ping/timeline.ts";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
-import { ask, pingFile } from "./support.ts";
+import { ask, askAgain, pingFile } from "./support.ts";
 
 const within = (index: number, from: number, count: number): boolean =>
   index >= from && index < from + count;
@@ -71,7 +71,10 @@ await t.test("a link that is too slow for five minutes of fifty gets a no", asyn
     slow.reasons[0],
     /worst stretch, from 20m00s to 25m00s, request p90 is an estimated 2[456]\d ms/,
   );
-  t.equal((await ask(dir, flags, "request p90 < 400ms")).answer, "4 ms round trip: yes");
+  t.equal(
+    (await askAgain(dir, "--objective", "request p90 < 400ms")).answer,
+    "4 ms round trip: yes",
+  );
 });
 
 await t.test("an outage beyond the failure timeout gets a no, with its cost", async (t) => {
@@ -83,6 +86,7 @@ await t.test("an outage beyond the failure timeout gets a no, with its cost", as
   t.notMatch(hasty.warnings.join(), /samples/);
   const [lost] = hasty.point?.replays ?? [];
   t.ok(lost && lost.stalledMs > 900 && lost.unprotectedMs > 2_900, JSON.stringify(lost));
+  t.notOk(lost?.didNotAct, "the cut took effect");
   const patient = await ask(dir, `${flags} 5s`);
   t.equal(patient.answer, "4 ms round trip: yes");
   const [held] = patient.point?.replays ?? [];

@@ -44,6 +44,7 @@ await t.test("a hot row is no faster than a commit under that load", async (t) =
     const ceiling = curve?.concurrency?.hotRowPerSecond ?? Number.NaN;
     t.ok(Math.round(ceiling * (curve?.cost?.totalMs?.value ?? Number.NaN)) <= 1_000, flags);
     t.equal(curve?.concurrency?.spread?.rows, Math.ceil(rate / ceiling));
+    t.equal(curve?.answers?.bandwidth, "yes", "for a stated write size");
     t.match(needs, /one flush a commit\.$/);
   }
 });
@@ -74,20 +75,18 @@ await t.test("a latency that is asked beside a throughput is that of its clients
   }
 });
 
-await t.test("only a stated write size gets a yes for bandwidth", async (t) => {
+await t.test("an assumed write size gets no yes for bandwidth", async (t) => {
   const flags = `${QUICK} --rtt 5ms --rate 50 --bandwidth 10Mbit --objective writep50<1s`;
   t.same((await ask(t.testdir({}), flags)).curve?.answers, { latency: "yes" });
-  t.equal(
-    (await ask(t.testdir({}), `${flags} --value-bytes 100`)).curve?.answers?.bandwidth,
-    "yes",
-  );
 });
 
-await t.test("the DR curve has no lag for a load above the link", async (t) => {
-  const { dr } = await ask(
+await t.test("a load above the link has no latency, and no lag on the DR curve", async (t) => {
+  const { dr, curve, reasons } = await ask(
     t.testdir({}),
-    `${QUICK} --with-dr --rtt 30ms --bandwidth 10Mbit --rate 200 --value-bytes 8KiB`,
+    `${QUICK} --with-dr --rtt 30ms --bandwidth 10Mbit --rate 300 --value-bytes 8KiB --objective writep50<100ms`,
   );
+  t.has(curve, { decision: { answer: "no" }, cost: { isSaturated: true } });
+  t.notMatch(reasons.join(), /adds/);
   t.hasStrict(dr, [
     { dr: { lagP95Ms: null, rpoMs: null }, lostWrites: null, lag: { worstMs: null } },
   ]);

@@ -93,8 +93,3 @@ await t.test("an open loop shows the queue that one client cannot", async (t) =>
   t.ok((loaded.point?.writeMs.p50 ?? 0) > 40);
   t.not(loaded.answer, "4 ms round trip: yes");
 });
-
-await t.test("too few samples are undecided, with exit status 2", async (t) => {
-  const { status, answer } = await ask(t.testdir({}), "--rtt 1 --samples 100");
-  t.same([status, answer], [2, "1 ms round trip: undecided"]);
-});

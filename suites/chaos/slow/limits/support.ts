@@ -27,9 +27,17 @@ export function ask(dir: string, flags: string, ...more: string[]) {
 }
 
 /** The same without a flush time of its own. */
-export async function askAsGiven(dir: string, flags: string, ...more: string[]) {
-  const line = `limits --bed sim --level 2 --json ${flags}`.split(" ");
-  const { status, out } = await commandHere(dir, ...line, ...more);
+export function askAsGiven(dir: string, flags: string, ...more: string[]) {
+  return answerTo(dir, [...`--bed sim --level 2 ${flags}`.split(" "), ...more]);
+}
+
+/** Judges the last sweep in `dir` again, without simulating it. */
+export function askAgain(dir: string, ...flags: string[]) {
+  return answerTo(dir, ["--from", ".faultline/limits/latest", ...flags]);
+}
+
+async function answerTo(dir: string, flags: readonly string[]) {
+  const { status, out } = await commandHere(dir, "limits", "--json", ...flags);
   const document = JSON.parse(out) as Answered;
   const [curve] = document.curves;
   return { ...document, status, curve, point: curve?.points[0] };

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { commandHere } from "../../../chaos/cli/here.ts";
+import { unpacked } from "../../../compat/fixtures.ts";
 import { launchBrowser, NEEDS_BROWSER, openFile } from "../../../support/browser.ts";
 
 await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWSER, async (t) => {
@@ -32,9 +33,9 @@ await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWS
 });
 
 await t.test("the answer for one distance prints on one sheet", NEEDS_BROWSER, async (t) => {
-  const dir = t.testdir({});
-  const flags = "--bed sim --distance 365km --points 2 --loss 1% --samples 100 --request 2writes";
-  await commandHere(dir, "limits", ...flags.split(" "));
+  // Of --bed sim --distance 365km --points 2 --loss 1% --samples 100 --request 2writes
+  const dir = t.testdir(unpacked("bbc9cac5/lossy-sweep"));
+  await commandHere(dir, "limits", "--from", ".");
   const browser = await launchBrowser();
   t.teardown(() => browser.close());
   const { page } = await openFile(browser, join(dir, ".faultline/limits/latest/report.html"), {});
