@@ -5,13 +5,13 @@ import { WRITE_COLUMNS } from "./sysstat.ts";
 export type Unit = number | { readonly flaw: string };
 
 const UNIT =
-  /(?<![a-z\d])(?:(?<prefix>[kmgt])(?:(?<binary>i|[ie]bi)|ilo|ega|iga)?)?(?<size>bytes?|bits?|b)(?: (?:written|writes?))?(?: ?(?:\/|per|p|a) ?(?<count>[1-9]\d*)? ?(?<period>s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:ours?)?))?(?![a-z\d])/gi;
+  /(?<![a-z\d])(?:(?<prefix>[kmgt])(?:(?:(?<binary>i|[ie]bi)|ilo|ega|iga)[ -]?)?)?(?<size>bytes?|bits?|b)(?: (?:written|writes?))?(?: ?(?:\/|per|p|a) ?(?<count>[1-9]\d*)? ?(?<period>s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:ours?)?))?(?![a-z\d])/gi;
 const ONLY_UNIT = new RegExp(`^${UNIT.source}$`, "i");
 /** Counters since boot, and sums over a period. */
 const AMOUNT = /(?:Volume|Disk|EBS)WriteBytes|_total\b|\bwal_bytes\b|bytes\W+sum\b/i;
 const MADE_A_RATE = /rate\(|derivative|PERIOD\(/i;
 const OTHER_RATE = /[a-z] ?(?:\/|per) ?s(?:ec(?:ond)?)?\b|iops|write.?ops|\btps\b|%/i;
-const SCALED = /(?:\bx|×) ?10|thousand|million/i;
+const SCALED = /(?:\bx|×) ?10|thousand|million|\bw?[kmg][ -]b(?:ytes?|its?)?\b/i;
 /** A query of Prometheus without its labels, and the constants that it is scaled by. */
 const QUERY =
   /^[\w\s(),]*rate\(\w+_bytes(?:_written)?(?:_total)?\)[\w\s(),]*((?:[*/] ?[1-9][\d.e]*[ )]*)*)$/;
@@ -25,7 +25,7 @@ export function unitIn(text: string): Unit | undefined {
   const units = [...words.matchAll(UNIT)];
   const rates = units.filter(({ groups }) => groups?.["period"] !== undefined);
   const [rate = ofSysstat ?? unitOfQuery(text), other] = new Set(rates.map(bytesPerSecondOf));
-  if (other !== undefined || SCALED.test(text)) return flawed(text, "has no single unit");
+  if (other !== undefined || SCALED.test(words)) return flawed(text, "has no single unit");
   if (rate !== undefined || MADE_A_RATE.test(text)) return rate;
   if (AMOUNT.test(text) || units.some(({ groups }) => groups?.["prefix"] !== undefined))
     return flawed(text, "is an amount and not a rate");
