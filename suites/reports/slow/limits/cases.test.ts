@@ -11,7 +11,7 @@ const assumed = (best: Answer, worst: Answer, condition = "yes if it is small"):
   open: () => ({ condition }),
 });
 
-t.test("an answer is firm exactly if every combination of ends gives it", async (t) => {
+await t.test("an answer is firm exactly if every combination of ends gives it", async (t) => {
   const firm = fc.constantFrom<Answer>("yes", "no");
   const property = fc.property(
     fc.array(fc.tuple(firm, firm), { minLength: 1, maxLength: 4 }),
@@ -26,7 +26,7 @@ t.test("an answer is firm exactly if every combination of ends gives it", async 
   t.doesNotThrow(() => fc.assert(property, { seed: 1 }));
 });
 
-t.test("a condition is given only if it settles the answer", async (t) => {
+await t.test("a condition is given only if it settles the answer", async (t) => {
   const open = assumed("yes", "no");
   t.match(merge([judged("yes"), open]), { answer: "undecided", condition: "yes if it is small" });
   t.strictSame(merge([open, judged("undecided")]), judged("undecided"));
