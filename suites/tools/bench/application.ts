@@ -1,54 +1,92 @@
-/** What the guest book's application adds to a run of its database alone. */
+/** The guest book with only its database on the pair, and as a whole stack, beside release 0.9.0. */
+import { join } from "node:path";
 import { median } from "simple-statistics";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { runFaultline } from "../campaign/run-faultline.ts";
 import type { Bench } from "./bench.ts";
 import { atMost } from "./compose.ts";
+import { releasedRoot } from "./released.ts";
 import { fact, type Row } from "./row.ts";
 import { watchHostMemory } from "./service.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
-const ALONE = `run level2/kill-active --seed 1 --guest ${EXAMPLE}/compose.yml#db`;
-const LINES = { alone: ALONE, whole: `${ALONE} --workload ${EXAMPLE}/requests.http` } as const;
-const LIMITS = `limits --guest ${EXAMPLE}/compose.yml#db --workload ${EXAMPLE}/requests.http --distance 150mi --objective requestp95<300ms`;
+const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;
+const LIMITS = `limits --distance 150mi --objective requestp95<300ms ${WHOLE}#db`;
+
+type Run = VerdictDocument & { readonly seconds: number };
+
+const downtime = ({ recovery }: Run): number => recovery[0]?.measuredMs ?? Number.NaN;
+const latency = ({ recovery }: Run): number =>
+  recovery[0]?.writeLatencyMs?.before.p50 ?? Number.NaN;
+const duration = ({ seconds }: Run): number => seconds;
+
+async function timed<Result>(
+  bench: Bench,
+  line: string,
+  bin?: string,
+): Promise<Result & { readonly seconds: number }> {
+  bench.say(`application: ${line}${bin === undefined ? "" : ", released"}`);
+  const began = performance.now();
+  const { stdout } = await runFaultline(line.split(" "), 10, bin);
+  return { ...(JSON.parse(stdout) as Result), seconds: (performance.now() - began) / 1_000 };
+}
 
 export async function application(bench: Bench): Promise<readonly Row[]> {
-  const seconds = { alone: [] as number[], whole: [] as number[] };
-  const count = bench.count(2, 5);
+  const releasedBin = join(await releasedRoot(bench.say, "bbc9cac5"), "harness/cli/bin.js");
+  const released: Run[] = [];
+  const database: Run[] = [];
+  const whole: Run[] = [];
   const stopWatch = await watchHostMemory();
-  let failed = 0;
-  for (let round = 0; round < count; round += 1) {
-    // The first run may build the image, which must not flatter the ratio.
-    for (const name of ["whole", "alone"] as const) {
-      bench.say(`application: ${LINES[name]}`);
-      const began = performance.now();
-      const { stdout } = await runFaultline(LINES[name].split(" "), 10);
-      seconds[name].push((performance.now() - began) / 1_000);
-      failed += Number((JSON.parse(stdout) as VerdictDocument).verdict !== "pass");
-    }
+  for (let seed = 1; seed <= bench.count(3, 9); seed += 1) {
+    const line = `run level2/kill-active --seed ${seed} ${WHOLE}`;
+    released.push(await timed(bench, `${line}#db`, releasedBin));
+    database.push(await timed(bench, `${line}#db`));
+    whole.push(await timed(bench, line));
   }
-  const alone = median(seconds.alone);
-  const whole = median(seconds.whole);
+  const ratio = (runs: readonly Run[], base: readonly Run[], read: typeof downtime): number =>
+    median(runs.map(read)) / median(base.map(read));
+  const failed = [...database, ...whole].filter(({ verdict }) => verdict !== "pass");
   return [
-    fact(
-      "A run with the application and without, s",
-      `${whole.toFixed(1)} and ${alone.toFixed(1)}`,
+    ...figuresOf("Only `#db`", database),
+    ...figuresOf("Whole stack", whole),
+    atMost("Downtime of the whole stack over that of `#db`", ratio(whole, database, downtime), 1.6),
+    atMost("Against the release: downtime of `#db`", ratio(database, released, downtime), 1.15),
+    atMost("Against the release: write p50 of `#db`", ratio(database, released, latency), 1.15),
+    // The first runs may build the images.
+    atMost(
+      "Against the release: time of a later run",
+      ratio(database.slice(1), released.slice(1), duration),
+      0.7,
     ),
-    atMost(`The first over the second, medians of ${count} runs in turns`, whole / alone, 1.5),
     atMost("Peak memory of a host's process, MB", stopWatch(), 250),
-    atMost("Runs that did not pass", failed, 0),
-    ...(await limitsRows(bench, alone)),
+    atMost("Runs that did not pass", failed.length, 0),
+    ...(await limitsRows(bench, releasedBin)),
   ];
 }
 
-async function limitsRows(bench: Bench, aloneSeconds: number): Promise<readonly Row[]> {
-  bench.say(`application: ${LIMITS}`);
-  const began = performance.now();
-  const { stdout } = await runFaultline(LIMITS.split(" "), 10);
-  const seconds = (performance.now() - began) / 1_000;
-  const { answer } = JSON.parse(stdout) as { answer: string };
+function figuresOf(name: string, runs: readonly Run[]): readonly Row[] {
+  const failedRequests = ({ recovery }: Run): number =>
+    (recovery[0]?.replies ?? []).reduce((sum, { count }) => sum + count, 0);
+  const figures = [
+    ["downtime, ms", downtime, 0],
+    ["failed requests", failedRequests, 0],
+    ["write p50, ms", latency, 1],
+  ] as const;
+  return figures.map(([figure, read, digits]) => {
+    const values = runs.map(read);
+    const range = `${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)}`;
+    return fact(
+      `${name}: ${figure}`,
+      `${median(values).toFixed(digits)} (${range}, n = ${runs.length})`,
+    );
+  });
+}
+
+async function limitsRows(bench: Bench, releasedBin: string): Promise<readonly Row[]> {
+  const released = await timed<object>(bench, LIMITS, releasedBin);
+  const { answer, seconds } = await timed<{ answer: string }>(bench, LIMITS);
   return [
     fact("`limits` for one distance: answer; s", `${answer}; ${seconds.toFixed(1)}`),
-    atMost("That time over the run of the database alone", seconds / aloneSeconds, 4),
+    atMost("Against the release: time of `limits`", seconds / released.seconds, 1.3),
   ];
 }

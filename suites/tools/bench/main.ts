@@ -123,7 +123,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   live: { title: "A cluster that stays up, `local`", measure: live },
   compose: { title: "The compose cluster", measure: compose },
   vary: { title: "The cells of an experiment, `sim`", measure: vary },
-  application: { title: "An application around its protected service", measure: application },
+  application: { title: "The guest book after a crash, `compose`", measure: application },
   service: { title: "A compose service as the guest", measure: service },
   stacks: { title: "Your own compose file", measure: stacks },
   "service-table": { title: "The table of services and faults", measure: serviceTable },

@@ -18,6 +18,7 @@ const MEASURED = /^(?!group )/;
 
 export const PUBLISHED: Readonly<Record<string, Selection>> = {
   headline: { rows: /^(Level|PostgreSQL)/, columns: HEADLINE_COLUMNS },
+  application: { rows: /^(Only|Whole)/, columns: ["Measurement", "Median (range)"] },
   kills: { rows: KILLS },
   "lockstep-kills": { rows: KILLS },
   lockstep: { rows: /^downtime, migration/ },

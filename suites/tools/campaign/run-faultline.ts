@@ -21,9 +21,13 @@ export interface Said {
  *
  * @param forMinutes the command is ended after so long; infinity: never
  */
-export async function runFaultline(args: readonly string[], forMinutes: number): Promise<Said> {
+export async function runFaultline(
+  args: readonly string[],
+  forMinutes: number,
+  bin = BIN,
+): Promise<Said> {
   const out = mkdtempSync(join(tmpdir(), "faultline-campaign-"));
-  const child = execa(process.execPath, [BIN, ...args, "--out", out, "--json"], {
+  const child = execa(process.execPath, [bin, ...args, "--out", out, "--json"], {
     ...{ reject: false, stdin: "ignore", stderr: ["inherit", "pipe"] },
     ...(Number.isFinite(forMinutes) ? { timeout: forMinutes * 60_000 } : {}),
   });
