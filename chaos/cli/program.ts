@@ -24,10 +24,10 @@ const INTRODUCTION = `Break a pair of hosts under load, and measure downtime, lo
 divergence of their disks. It has three uses:
 
 1. Test failover in CI
-   faultline run level2/kill-active --guest ./compose.yml#db \\
+   faultline run splitsite/site-loss --guest ./compose.yml \\
      --workload ./requests.http
 2. Run a local cluster
-   faultline init --guest ./compose.yml#db --workload ./requests.http
+   faultline init --guest ./compose.yml --workload ./requests.http
    export COMPOSE_FILE=compose.yml:faultline.yml
    docker compose up -d --wait
 3. Find how far apart two sites can be
