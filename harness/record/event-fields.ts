@@ -299,6 +299,8 @@ interface HostEvents {
   "guest-volume": {
     name: string;
     members: readonly string[];
+    /** It is a member's writable layer. */
+    isLayer?: true;
     advice: string;
     blocks: readonly number[];
   };

@@ -24,6 +24,7 @@ import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { notesOnUnusedSettings } from "../../../harness/systems/compose-guest/plan/launch.ts";
+import { notesOnOverlaps } from "../../../harness/systems/compose-guest/plan/mounts.ts";
 import { type PortPlan, planPorts } from "../../../harness/systems/compose-guest/plan/ports.ts";
 import {
   applicationOf,
@@ -105,7 +106,8 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
   const guest = startsApplication ? chosen : { ...chosen, outside: [] };
   const { client = "" } = spec.options ?? {};
   const ports = planPorts(guest, String(client), originsOf(context.workload));
-  for (const note of notesOnUnusedSettings(guest)) context.onProgress(note);
+  for (const note of [...notesOnOverlaps(guest), ...notesOnUnusedSettings(guest)])
+    context.onProgress(note);
   if (startsApplication) {
     const around = { services, site: applicationSiteOf(spec) };
     const start = (project: RunProject<Stack>): Promise<Deployed> =>

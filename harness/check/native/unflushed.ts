@@ -23,16 +23,24 @@ export function describeUnflushed(
     const isWhole = during.some(({ at }) => at >= ackedAt);
     return isListed && isWhole ? [during.flatMap(({ blocks = [] }) => blocks)] : [];
   });
-  const suspects = volumes.flatMap(({ name, members = [], advice, blocks }) => {
-    const own = new Set(blocks);
+  const unflushed = volumes.flatMap((volume) => {
+    const own = new Set(volume.blocks);
     const count = observed.filter((written) => !written.some((block) => own.has(block))).length;
-    const during = `${grouped(count)} of the ${grouped(lost.length)} lost writes`;
-    return count === 0
-      ? []
-      : `The volume ${name} of ${members.join(", ")} had no flush while ${during} were acknowledged. ${advice}.`;
+    return count === 0 ? [] : { volume, count };
   });
+  const suspects = unflushed
+    .filter(({ volume }) => volume.isLayer !== true)
+    .map(({ volume: { name, members = [], advice }, count }) => {
+      const during = `${grouped(count)} of the ${grouped(lost.length)} lost writes`;
+      return `The volume ${name} of ${members.join(", ")} had no flush while ${during} were acknowledged. ${advice}.`;
+    });
   if (suspects.length > 0) return suspects;
+  // Most layers are idle, so they are named only if no volume explains the loss.
+  const layers = unflushed.map(({ volume }) => volume.name).join(", ");
+  const ofLayers =
+    layers &&
+    ` The files outside the volumes of ${layers} had none. ${unflushed[0]?.volume.advice}.`;
   return [
-    "No volume was seen without a flush while the lost writes were acknowledged. Look for a member that flushes on a timer, or keeps data in memory or outside its volumes.",
+    `No volume was seen without a flush while the lost writes were acknowledged.${ofLayers} A member may also flush on a timer, or keep data in memory.`,
   ];
 }

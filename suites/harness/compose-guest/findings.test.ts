@@ -84,11 +84,14 @@ await t.test("a loss names only the volumes that were seen without a flush", asy
     ...[period(250, [1, 2]), period(500, [1]), period(750)],
     event(5_000, "guest-volume", { name: "data", members: ["db"], advice: "A", blocks: [1] }),
     event(5_000, "guest-volume", { name: "files", members: ["app"], advice: "B", blocks: [2] }),
+    event(5_000, "guest-volume", { name: "app", isLayer: true, advice: "B", blocks: [] }),
   ];
   const unseen = [100, 260, 600, 800].map((ms) => write(ms));
   t.same(describeUnflushed(events, [...unseen, write(400)]), [
     "The volume files of app had no flush while 1 of the 5 lost writes were acknowledged. B.",
   ]);
-  t.match(describeUnflushed(events, unseen), [/^No volume was seen/]);
+  t.match(describeUnflushed(events, unseen), [
+    /^No volume was seen.*outside the volumes of app had none/,
+  ]);
   t.same(describeUnflushed(events, [write(400, "kept")]), []);
 });

@@ -69,6 +69,7 @@ await t.test("members start in order, and know those on their networks", async (
       networks: { default: { aliases: ["pg"] } },
     },
     worker: {},
+    assets: {},
   };
   const guest = guestOf(services, { images: { db: POSTGRES } });
   const { members } = plan(guest);
@@ -76,9 +77,10 @@ await t.test("members start in order, and know those on their networks", async (
     { name: "db", job: "no", setUpPorts: [5_432] },
     { name: "schema", job: "yes", needs: { db: "healthy" }, peers: { db: ["db", "pg"] } },
     { name: "app", job: "no", needs: { schema: "completed" } },
-    { name: "worker", job: "maybe" },
+    { name: "worker", job: "no" },
+    { name: "assets", job: "maybe" },
   ]);
-  t.same(members[2]?.peers, { app: ["app"] });
+  t.same(members[2]?.peers, { app: ["app", "shop-app-1"] });
   t.same(problemsOfMembers(guest), []);
   t.match(textOf(problemsOfMembers(guestOf({ ...services, db: {} }))), "db, which has no check");
   t.match(problemsOfProject(guestOf(services, { listed: ["app", "db"] })), [{ add: "schema" }]);

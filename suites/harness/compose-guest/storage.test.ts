@@ -93,6 +93,10 @@ await t.test("a bind mount is replaced, overlaid, copied or only read", async (t
     "volume",
   );
 
+  const beside = (source: string) =>
+    notesOn(single(bind("full", "/www"), POSTGRES, { web: bind(source, "/") }, folder)[1]).join();
+  t.match(beside("full/inner"), "web will not see what db writes to ./full");
+  t.notMatch(beside("empty"), "will not see");
   const services = {
     site: bind("full", "/www"),
     web: bind("full/inner", "/public", { read_only: true }),

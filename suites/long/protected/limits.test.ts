@@ -6,10 +6,10 @@ import type { Curve } from "../../../reports/limits/curves.ts";
 import { besideLoops } from "../../support/busy-loops.ts";
 import { faultline } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { copyOfGuestbook } from "../../support/protected-stack.ts";
+import { copyOfGallery, copyOfGuestbook } from "../../support/protected-stack.ts";
 
 const options = { skip, timeout: 600_000 };
-t.setTimeout(2 * options.timeout);
+t.setTimeout(3 * options.timeout);
 
 /** Replaces the guest book's. A write takes 12 statements, of which 3 commit, and a read 4. */
 const APP = `import { createServer } from "node:http";
@@ -86,3 +86,21 @@ for (const [name, loops, flags] of [
     }
   });
 }
+
+await t.test(
+  "a whole stack pays only its client's round trip for a failover",
+  { ...options },
+  async (t) => {
+    const cwd = copyOfGallery(t);
+    const line = `${LINE.replace("#db", "")} --rtt 4ms --objective requestp50<440ms`;
+    const { exitCode, stdout, stderr } = await faultline(line, cwd).ended;
+    t.comment(stdout, stderr);
+    t.equal(exitCode, 0);
+    const stored = readFileSync(join(cwd, ".faultline/limits/latest/limits.json"), "utf8");
+    const { besideDatabase: before, afterFailover: after } =
+      (JSON.parse(stored) as { curves: Curve[] }).curves[0] ?? {};
+    t.ok(Number(before?.roundTrips?.value) >= 3, "each of three stores flushes");
+    for (const kind of ["roundTrips", "readRoundTrips"] as const)
+      t.equal(Math.round(Number(after?.[kind]?.value) - Number(before?.[kind]?.value)), 1, kind);
+  },
+);

@@ -24,12 +24,18 @@ const PROJECT = {
     command: node /store.cjs
     init: true
     expose: [8080]
-    tmpfs: /scratch
+    secrets: [{ source: word, uid: "1000", mode: 0400 }]
+    ulimits: { nofile: 900 }
+    extra_hosts: ["own:127.0.0.9", "machine:host-gateway"]
     healthcheck: { test: 'test "$$(cat /switch)" = on && : >/scratch/checked', interval: 1s }
-    volumes: [/data, ./store.cjs:/store.cjs, ./site:/site, ./note:/note, ./switch:/switch:ro]`,
+    volumes: [/data, ./store.cjs:/store.cjs, ./site:/site, ./note:/note, ./switch:/switch:ro,
+      scratch:/scratch, ./site/page:/page:ro]
+volumes: { scratch: { driver_opts: { type: tmpfs, device: tmpfs } } }
+secrets: { word: { environment: WORD } }`,
   "compose.override.yml": "services: { db: { environment: { EDITION: $EDITION } } }",
   "store.cjs": STORE,
-  site: { page: "own" },
+  site: { page: "own", folder: {} },
+  ".env": "WORD=open-sesame",
   note: "own",
   switch: "off",
 };
@@ -59,12 +65,23 @@ await t.test(
       await stack.up();
       const active = await stack.redundant();
       t.equal(await send("GET", ["/site/page", "/note"]), "own own");
+      t.match(
+        await send("GET", ["/proc/self/limits", "/etc/hosts"]),
+        /open files +900 .*9 own\n[\d.]+ machine\n/s,
+      );
+      t.not(
+        await stack.compose("exec -T host-a sh -c", "ulimit -n"),
+        "900",
+        "the host keeps its limit",
+      );
+      const script = `node -e 'fs.renameSync("/site/folder", "/site/moved")' && echo new >/site/page && cat /page && stat -c %u /run/secrets/word`;
+      t.equal(await stack.inMember(active, "db", script), "new\n1000");
       await send("PUT");
       await stack.compose(`kill host-${active}`);
       t.equal(await eventually(() => send("GET")), "stored stored stored stored missing");
       t.same(
         [readdirSync(join(folder, "site")), readFileSync(join(folder, "note"), "utf8")],
-        [["page"], "own"],
+        [["folder", "page"], "own"],
       );
 
       await stack.compose("down");

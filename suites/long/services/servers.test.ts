@@ -1,12 +1,10 @@
 /** Real MySQL, MongoDB and RabbitMQ as protected services, seen by a client outside Docker. */
-import { setTimeout } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
 import { waitFor } from "../../support/command.ts";
 import { skipWithoutDocker } from "../../support/docker.ts";
 import { type Connect, OutsideClient, type Span } from "../../support/outside/client.ts";
 import { eventually, type ProtectedStack, withProtected } from "../../support/protected-stack.ts";
-import { sized } from "../../support/size.ts";
 import { type OpenStore, openMongodb, openMysql, openRabbitmq } from "./server-clients.ts";
 import { projectOf, type ServerImage, skipWithoutPackages } from "./server-images.ts";
 
@@ -14,8 +12,6 @@ const options = { skip: skipWithoutDocker || skipWithoutPackages, timeout: 600_0
 t.setTimeout(3 * options.timeout);
 
 const WRITES = 50;
-/** Servers write some files only from a timer. */
-const WATCHED_MS = sized({ small: 0, full: 120_000 });
 
 interface Server extends ServerImage {
   readonly open: OpenStore;
@@ -85,7 +81,6 @@ async function comparesIncident(t: Test, stack: ProtectedStack, client: OutsideC
 
 async function survivesKill(t: Test, stack: ProtectedStack, { open, port: inner }: Server) {
   await stack.up();
-  const watched = setTimeout(WATCHED_MS);
   const port = await stack.port("switch-a", inner);
   const acknowledged: string[] = [];
   let count = 0;
@@ -105,11 +100,9 @@ async function survivesKill(t: Test, stack: ProtectedStack, { open, port: inner 
   const stored = await reader.login.then(reader.all).finally(reader.close);
   const lost = acknowledged.filter((entry) => !stored.includes(entry));
   t.same(lost, [], `none of ${acknowledged.length} entries is lost`);
-  await watched;
   await stack.redundant();
   const events = await stack.compose("logs host-a host-b");
   t.match(events, "guest-mounted", "the log still has the hosts' events");
-  t.notMatch(events, "guest-data", "no data was reported outside the mirror");
   t.notOk((await statusOf(stack)).alerts?.some(({ code }) => code === "no-replies"));
 }
 

@@ -60,7 +60,7 @@ await t.test(
           RESTORE,
         );
         // Each move then waits for the standby, which leaves time for the kill.
-        stack.env["FAULTLINE_DISTANCE"] = "5000km";
+        stack.env["FAULTLINE_DISTANCE"] = "2000km";
         await stack.compose("up -d controller switch-a switch-b");
         const moves = async (): Promise<number> =>
           (await stack.compose("logs host-a host-b")).split("moved its data").length - 1;

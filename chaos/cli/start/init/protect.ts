@@ -16,7 +16,10 @@ import {
   leftOutPortsOf,
   ownPortsOf,
 } from "../../../../harness/systems/compose-guest/plan/member-ports.ts";
-import { mountsOf } from "../../../../harness/systems/compose-guest/plan/mounts.ts";
+import {
+  mountsOf,
+  notesOnOverlaps,
+} from "../../../../harness/systems/compose-guest/plan/mounts.ts";
 import { planPorts } from "../../../../harness/systems/compose-guest/plan/ports.ts";
 import {
   servicesBeside,
@@ -195,6 +198,7 @@ export function notesOn(guest: ComposeGuest): readonly string[] {
     "host-a and host-b get SYS_ADMIN, NET_ADMIN, SYS_PTRACE, FUSE and loop devices, without AppArmor. That amounts to root on the Docker engine's machine, so use only images that you trust. No other container gains a privilege.",
     "The cluster also publishes the client's port on 127.0.0.1, at ports 6380 and 6381 by default.",
     ...guest.members.flatMap((member) => notesOnMember(member, guest)),
+    ...notesOnOverlaps(guest),
     ...notesOnUnusedSettings(guest),
   ];
 }

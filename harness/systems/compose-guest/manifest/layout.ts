@@ -21,6 +21,8 @@ export const PLAN = "/tmp/plan";
 export const RUN = "/dev/shm/guest";
 /** Hosts leave the client's login here for the controller. */
 export const LOGIN_FILE = `${STATE}/login.json`;
+/** In `extra_hosts`, Docker replaces this with its machine's address. A host knows that by this name. */
+export const HOST_GATEWAY = "host-gateway";
 /** The deadline of a boot. Init scripts may load a large dump. */
 export const START_MS = 600_000;
 

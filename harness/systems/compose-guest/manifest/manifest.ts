@@ -34,6 +34,8 @@ export interface Launch {
   readonly hostname: string;
   /** The names under which it finds each member, itself included. */
   readonly peers: Readonly<Record<string, readonly string[]>>;
+  /** Its `extra_hosts`, as lines of /etc/hosts. The address may be `host-gateway`. */
+  readonly extraHosts: readonly string[];
   readonly capabilities: readonly string[];
   readonly hasNoNewPrivileges: boolean;
   readonly hasInit: boolean;
@@ -45,6 +47,8 @@ export interface Launch {
   readonly mounts: readonly Mount[];
   /** The state that each of these members must reach before it starts. */
   readonly needs: Readonly<Record<string, "started" | "healthy" | "completed">>;
+  /** A service inside or outside the guest waits for its health or its completion. */
+  readonly isAwaited: boolean;
   readonly health?: HealthCheck;
   /** A set-up waits for a job. With `maybe`, only a successful exit shows that it is one. */
   readonly job: "yes" | "maybe" | "no";
@@ -85,9 +89,17 @@ export interface PortSetting {
 }
 
 /** An `input` is a path at which the hosts have a file or folder of the user, read-only. */
-export type Mount = { readonly target: string; readonly isReadOnly: boolean } & (
-  | { readonly kind: "memory"; readonly options: readonly string[] }
-  | { readonly kind: "input"; readonly input: string }
+export type Mount = {
+  readonly target: string;
+  readonly isReadOnly: boolean;
+} /** A tmpfs. `shared` names the volume, if it is one. */ & (
+  | { readonly kind: "memory"; readonly options: readonly string[]; readonly shared?: string }
+  /** Compose gives a secret or config that it writes itself to `owner`, or to the service's user. */
+  | {
+      readonly kind: "input";
+      readonly input: string;
+      readonly owner?: { readonly uid?: unknown; readonly gid?: unknown };
+    }
   /** A folder on the mirror. */
   | {
       readonly kind: "volume";

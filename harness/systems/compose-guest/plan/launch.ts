@@ -1,6 +1,6 @@
 /** Works out how Docker would start each member, from its settings and those of its image. */
 import type { ServiceConfig } from "../../../docker/file/deployment.ts";
-import { isTask, mayBeTask } from "../../../docker/file/kinds.ts";
+import { isTask, mayBeTask, WORKER } from "../../../docker/file/kinds.ts";
 import { readDuration } from "../../../support/input/duration.ts";
 import {
   checkCommandOf,
@@ -13,7 +13,7 @@ import { defaultCommandOf, listOf, mapOf, namesOf } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";
 import type { Problem } from "../read/refusals.ts";
 import { portSettingOf, serverPortOf } from "./member-ports.ts";
-import { mountsOf, problemsOfMounts } from "./mounts.ts";
+import { mountsOf, problemsOfMounts, volumeTypeOf } from "./mounts.ts";
 import type { PortPlan } from "./ports.ts";
 
 /** Docker's defaults without MKNOD, with which a member could open its host's loop devices. */
@@ -55,13 +55,16 @@ export function problemsOfMembers(guest: ComposeGuest): readonly Problem[] {
 }
 
 /** One sentence for each member that has settings without an effect. */
-export function notesOnUnusedSettings({ members }: ComposeGuest): readonly string[] {
+export function notesOnUnusedSettings({ members, config }: ComposeGuest): readonly string[] {
   return members.flatMap(({ name, settings }) => {
     const unused = UNUSED_FIELDS.filter((field) => settings[field] !== undefined);
     if (Object.keys(mapOf(settings.deploy?.["resources"])).length > 0)
       unused.push("deploy.resources");
     if (Object.keys(settings.labels).some((label) => !label.startsWith("faultline.")))
       unused.push("labels");
+    for (const { source = "" } of settings.volumes)
+      if (![undefined, "tmpfs"].includes(volumeTypeOf(source, config)))
+        unused.push(`the driver_opts of ${source}`);
     return unused.length === 0
       ? []
       : `These settings of ${name} will not apply: ${unused.join(", ")}.`;
@@ -75,6 +78,7 @@ export function rootOwnerOf(member: Member, { members }: ComposeGuest): Member {
 type Life = Pick<
   Launch,
   | "needs"
+  | "isAwaited"
   | "health"
   | "job"
   | "restart"
@@ -103,6 +107,9 @@ function processOf({
     user: listOf(settings["user"])[0] ?? image.User,
     addedGroups: listOf(settings["group_add"]),
     hostname: settings.hostname ?? name,
+    extraHosts: listOf(settings["extra_hosts"]).map((entry) =>
+      entry.replace(/^(.*?)[=:]\[?(.*?)\]?$/, "$2 $1"),
+    ),
     capabilities: capabilitiesOf(settings),
     hasNoNewPrivileges: listOf(settings.security_opt).some((it) => NO_NEW_PRIVILEGES.test(it)),
     hasInit: settings["init"] === true,
@@ -116,7 +123,11 @@ function processOf({
   };
 }
 
-function lifeOf(member: Member, { members }: ComposeGuest, { client, entrances }: PortPlan): Life {
+function lifeOf(
+  member: Member,
+  { members, config }: ComposeGuest,
+  { client, entrances }: PortPlan,
+): Life {
   const { settings, image } = member;
   const needs = Object.entries(settings.depends_on)
     .filter(([needed]) => members.some(({ name }) => name === needed))
@@ -132,6 +143,9 @@ function lifeOf(member: Member, { members }: ComposeGuest, { client, entrances }
   ].flat();
   return {
     needs: Object.fromEntries(needs),
+    isAwaited: Object.values(config.services).some(
+      (service) => (service.depends_on[member.name]?.condition ?? "") in CONDITIONS,
+    ),
     ...(health && { health }),
     job: setUpPorts.length > 0 ? "no" : jobKindOf(member),
     restart: restartPolicyOf(settings),
@@ -146,7 +160,8 @@ function lifeOf(member: Member, { members }: ComposeGuest, { client, entrances }
 function jobKindOf({ node }: Member): Launch["job"] {
   if (node.isJob) return "yes";
   if (!mayBeTask(node)) return "no";
-  return isTask(node) ? "yes" : "maybe";
+  if (isTask(node)) return "yes";
+  return WORKER.test(node.service) ? "no" : "maybe";
 }
 
 function restartPolicyOf({ restart = "no", deploy }: ServiceConfig): string {
@@ -193,7 +208,14 @@ function peersOf({ settings }: Member, { members, config }: ComposeGuest): Launc
     const shared = Object.keys(settings.networks).filter((name) => name in peer.settings.networks);
     return [
       peer.name,
-      [...new Set(shared.flatMap((network) => namesOf(peer.name, config, network)))],
+      [
+        ...new Set(
+          shared.flatMap((network) => [
+            ...namesOf(peer.name, config, network),
+            `${config.name}-${peer.name}-1`,
+          ]),
+        ),
+      ],
     ] as const;
   });
   return Object.fromEntries(peers.filter(([, names]) => names.length > 0));

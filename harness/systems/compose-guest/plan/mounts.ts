@@ -4,7 +4,7 @@
  */
 import { readdirSync, statSync } from "node:fs";
 import { posix } from "node:path";
-import type { ServiceConfig } from "../../../docker/file/deployment.ts";
+import type { Config, ServiceConfig } from "../../../docker/file/deployment.ts";
 import { kindOf } from "../../../docker/file/kinds.ts";
 import { isWithin } from "../manifest/layout.ts";
 import type { Mount } from "../manifest/manifest.ts";
@@ -37,11 +37,12 @@ export function mountsOf(member: Member, guest: ComposeGuest): readonly Mount[] 
   });
   const granted = (["secrets", "configs"] as const).flatMap((field) =>
     (settings[field] ?? []).map(
-      ({ source, target }, index): Mount => ({
+      ({ source, target, uid, gid }, index): Mount => ({
         kind: "input",
         target: posix.resolve(GRANT_FOLDERS[field], target || source),
         isReadOnly: true,
         input: `/inputs/${name}/${field}${index}`,
+        ...(guest.config[field][source]?.file === undefined && { owner: { uid, gid } }),
       }),
     ),
   );
@@ -75,10 +76,11 @@ export function inputsOf(member: Member, guest: ComposeGuest): Inputs {
   return { volumes, secrets: granted("secrets"), configs: granted("configs") };
 }
 
-/** The mounts whose contents exist only on the mirror. No service outside the guest can share one. */
+/** The mounts whose contents exist only in the guest. No service outside the guest can share one. */
 export function mirroredMountsOf(member: Member, guest: ComposeGuest): readonly GivenMount[] {
   return member.settings.volumes.filter((mount) => {
     const { kind } = mountOf({ member, mount }, guest);
+    if (kind === "memory") return mount.type === "volume";
     return kind === "volume" || (kind === "folder" && isEmpty(mount.source ?? ""));
   });
 }
@@ -103,6 +105,27 @@ export function devicesOf(
   });
 }
 
+/** The file system that a volume's `driver_opts` ask for. */
+export function volumeTypeOf(volume: string, { volumes }: Config): string | undefined {
+  return listOf(mapOf(volumes[volume]?.["driver_opts"])["type"])[0];
+}
+
+/** Whether a member writes to the common part of two bound folders shows only once it runs. */
+export function notesOnOverlaps(guest: ComposeGuest): readonly string[] {
+  const overlaid = writersOf("bind", guest).filter((use) => mountOf(use, guest).kind === "folder");
+  return overlaid.flatMap((use) => {
+    const own = sourceOf(use);
+    const overlaps = ({ type, source = "" }: GivenMount): boolean =>
+      type === "bind" && (isWithin(source, own) || isWithin(own, source));
+    const others = guest.outside.filter((name) =>
+      guest.config.services[name]?.volumes.some(overlaps),
+    );
+    if (others.length === 0) return [];
+    const list = [...guest.listed, ...others].join(",");
+    return `${others.join(", ")} will not see what ${use.member.name} writes to ${pathIn(guest, own)}. If that matters, protect #${list}.`;
+  });
+}
+
 function inputOf({ member, mount }: Use): string {
   return `/inputs/${member.name}/${member.settings.volumes.indexOf(mount)}`;
 }
@@ -120,6 +143,8 @@ function mountOf(use: Use, guest: ComposeGuest): Mount {
   if (mount.type === "bind") return boundMountOf(use, base, guest) ?? unchanged;
   const isWritten = writersOf("volume", guest).some((it) => it.mount.source === mount.source);
   if (mount.type !== "volume" || (mount.source !== undefined && !isWritten)) return unchanged;
+  if (mount.source !== undefined && volumeTypeOf(mount.source, guest.config) === "tmpfs")
+    return { ...base, kind: "memory", options: [], shared: mount.source };
   const { subpath, nocopy } = mapOf(mount["volume"]);
   const name = mount.source ?? encodeURIComponent(`${member.name}:${base.target}`);
   const volume = posix.join(name, ...listOf(subpath));
@@ -152,10 +177,11 @@ function boundMountOf(
   const isShared = guest.outside.some((name) =>
     guest.config.services[name]?.volumes.some((other) => other.source === source),
   );
-  const writer = outermostFirst.find((it) => isFolder(source) || sourceOf(it) === source);
+  const ofFile = outermostFirst.find((it) => sourceOf(it) === source && !isFolder(source));
+  const writer = ofFile ?? outermostFirst.find((it) => !holdsStore(it));
   if (writer === undefined || (isShared && !isEmpty(source))) return null;
   const written = { ...base, volume: volumeOf(source), input: inputOf(writer) };
-  if (!isFolder(source)) return statSync(source).isFile() ? { ...written, kind: "file" } : null;
+  if (ofFile !== undefined) return statSync(source).isFile() ? { ...written, kind: "file" } : null;
   // Places nest as the folders do, so a change of members finds the same data.
   const path = pathIn(guest, sourceOf(writer));
   const place = posix.join(path.startsWith("./") ? "project" : "machine", path, ".");

@@ -9,7 +9,17 @@ const FOR_FILES = "If a write stores a file there, fsync the file and its folder
 
 export function volumesOf(guest: ComposeGuest): readonly GuestVolume[] {
   const volumes = new Map<string, GuestVolume>();
+  const layers: GuestVolume[] = [];
   for (const member of guest.members.filter(({ node }) => !node.isJob)) {
+    const { name } = member;
+    const layer = {
+      name,
+      members: [name],
+      path: `/data/layers/${name}/files`,
+      isLayer: true,
+    } as const;
+    if (serverOf(member.invocation) === undefined)
+      layers.push({ ...layer, advice: FOR_FILES, isOfServer: false });
     for (const mount of mountsOf(member, guest)) {
       if (mount.isReadOnly || (mount.kind !== "volume" && mount.kind !== "folder")) continue;
       const folder =
@@ -27,5 +37,5 @@ export function volumesOf(guest: ComposeGuest): readonly GuestVolume[] {
       });
     }
   }
-  return [...volumes.values()];
+  return [...volumes.values(), ...layers];
 }

@@ -35,8 +35,17 @@ function writeLogin(member: HostedMember): void {
   renameSync(partial, LOGIN_FILE);
 }
 
+function giveInputs({ mounts, identity }: HostedMember): void {
+  for (const mount of mounts) {
+    if (mount.kind !== "input" || mount.owner === undefined) continue;
+    const { uid = identity.uid, gid = identity.gid } = mount.owner;
+    chownSync(mount.input, Number(uid), Number(gid));
+  }
+}
+
 function prepare(manifest: Manifest): void {
   const members = manifest.members.map(checkedMember);
+  for (const member of members) giveInputs(member);
   // Both hosts must give the members the same names.
   const hosts = readFileSync("/etc/hosts", "utf8").replace(
     new RegExp(`^\\S+\\s${hostname()}\n`, "gm"),

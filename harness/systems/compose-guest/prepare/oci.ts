@@ -61,7 +61,7 @@ export function configOf(member: HostedMember): object {
 }
 
 function mountOf(mount: Mount, member: HostedMember): object {
-  if (mount.kind === "memory")
+  if (mount.kind === "memory" && mount.shared === undefined)
     return ofKernel(mount.target, "tmpfs", [...SAFE, "mode=1777", ...mount.options]);
   return bound(mount.target, sourceOf(mount, member), mount.isReadOnly);
 }

@@ -1,6 +1,6 @@
 /** The files of the plan that the scripts read, by their path in its folder. They hold secrets. */
 import { quote } from "../../../../node/block/shell.ts";
-import { RUN } from "../manifest/layout.ts";
+import { HOST_GATEWAY, RUN } from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
 import type { HostedMember } from "./member.ts";
 import { configOf, processOf } from "./oci.ts";
@@ -13,7 +13,7 @@ const SET_UP_ATTEMPTS = 11;
 
 export interface HostedGuest extends Manifest {
   readonly members: readonly HostedMember[];
-  /** The host's /etc/hosts, which has the members' `extra_hosts`, and its /etc/resolv.conf. */
+  /** The host's /etc/hosts and /etc/resolv.conf. */
   readonly hosts: string;
   readonly resolver: string;
 }
@@ -42,12 +42,18 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
     files.set(`${own}/settings`, scriptOf(settingsOf(member, guest)));
     files.set(`${own}/config.json`, JSON.stringify(configOf(member)));
     files.set(`${own}/hostname`, `${member.hostname}\n`);
-    files.set(`${own}/hosts`, guest.hosts + peers.join(""));
+    files.set(`${own}/hosts`, hostsOf(member, guest) + peers.join(""));
     files.set(`${own}/resolv.conf`, guest.resolver);
     if (member.health !== undefined)
       files.set(`${own}/check.json`, JSON.stringify(processOf(member, member.checkCommand)));
   }
   return files;
+}
+
+function hostsOf({ extraHosts }: HostedMember, { hosts }: HostedGuest): string {
+  const [gateway = ""] = new RegExp(`^[\\d.]+(?=\\s${HOST_GATEWAY}$)`, "m").exec(hosts) ?? [];
+  const lines = extraHosts.map((line) => `${line.replace(`${HOST_GATEWAY} `, `${gateway} `)}\n`);
+  return hosts + lines.join("");
 }
 
 function addressOf(member: string, { members }: Manifest): string {
@@ -63,8 +69,7 @@ function scriptOf(variables: Variables): string {
 function settingsOf(member: HostedMember, guest: HostedGuest): Variables {
   const { name, health, identity } = member;
   const awaited = guest.members.map(({ needs }) => needs[name]);
-  const isNeeded =
-    member.setUpPorts.length > 0 || awaited.includes("healthy") || awaited.includes("completed");
+  const isNeeded = member.setUpPorts.length > 0 || member.isAwaited;
   // The scripts count in hundredths of a second, as /proc/uptime does.
   const ticksOf = (milliseconds = 0): number => Math.ceil(milliseconds / 10);
   return {

@@ -18,7 +18,7 @@ export function rootOf({ name }: HostedMember): string {
 export function sourceOf(mount: Mount, { name, mounts }: HostedMember): string {
   switch (mount.kind) {
     case "memory":
-      return "tmpfs";
+      return `${RUN}/memory/${mount.shared}`;
     case "input":
       return mount.input;
     case "volume":
@@ -35,13 +35,13 @@ export function storageScriptOf(members: readonly HostedMember[]): string {
   const overlays = new Map<string, Step>();
   for (const member of members) {
     for (const mount of member.mounts) {
-      if (mount.kind !== "folder" || mount.isReadOnly || overlays.has(mount.place)) continue;
+      if (mount.kind !== "folder" || overlays.has(mount.place)) continue;
       overlays.set(mount.place, [
         "bound_folder",
         digestOf(mount.place),
         mount.input,
         mount.place,
-        ownerOf(member),
+        ownerOf(writerOf(mount, members) ?? member),
       ]);
     }
   }
@@ -83,12 +83,23 @@ function migrationsOf({ name, mounts }: HostedMember): readonly Step[] {
     .map(({ target, volume }) => ["migrate", name, encodeURIComponent(target), volume]);
 }
 
+function writerOf(
+  { place }: Extract<Mount, { kind: "folder" }>,
+  members: readonly HostedMember[],
+): HostedMember | undefined {
+  return members.find(({ mounts }) =>
+    mounts.some((mount) => mount.kind === "folder" && mount.place === place && !mount.isReadOnly),
+  );
+}
+
 /** Empty for root, whose entry point gives a folder away by itself. */
 function ownerOf({ identity: { uid, gid } }: HostedMember): string {
   return uid === 0 ? "" : `${uid}:${gid}`;
 }
 
 function stepsOf(mount: Mount, member: HostedMember): readonly Step[] {
+  if (mount.kind === "memory" && mount.shared !== undefined)
+    return [["mkdir", "-p", "-m", "1777", sourceOf(mount, member)]];
   if (mount.kind === "file") return [["bound_file", member.name, mount.input, mount.volume]];
   if (mount.kind === "folder")
     return [

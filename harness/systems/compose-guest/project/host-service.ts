@@ -1,6 +1,13 @@
 /** The compose service of a host that runs a compose guest, and the networks of its switch. */
 import type { ServiceConfig } from "../../../docker/file/deployment.ts";
-import { guestAddressOf, MANIFEST_VARIABLE, ROOTS, RUNTIME, SCRIPTS } from "../manifest/layout.ts";
+import {
+  guestAddressOf,
+  HOST_GATEWAY,
+  MANIFEST_VARIABLE,
+  ROOTS,
+  RUNTIME,
+  SCRIPTS,
+} from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
 import { NO_NEW_PRIVILEGES } from "../plan/launch.ts";
 import { devicesOf, type Inputs } from "../plan/mounts.ts";
@@ -17,6 +24,14 @@ const STARTED = { condition: "service_started" } as const;
 const HANDED_OVER = { condition: "service_completed_successfully", restart: true } as const;
 /** To mount, to build the members' network, and to run a health check beside another user. */
 const HOST_CAPABILITIES = ["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE"];
+/** A container's lowest usual hard limits. A member can only lower one, so its host gets a higher one. */
+const USUAL_LIMITS: Readonly<Record<string, number>> = {
+  nofile: 524_288,
+  memlock: 65_536,
+  msgqueue: 819_200,
+  nice: 0,
+  rtprio: 0,
+};
 const FLUSH_AT_STOP_MS = 10_000;
 
 /** What differs between the user's project and a run's own. */
@@ -129,14 +144,14 @@ function rightsOf({ members }: ComposeGuest, manifest: Manifest): object {
   const security = ofMembers("security_opt").filter(
     (option) => !NO_NEW_PRIVILEGES.test(option) && !option.startsWith("apparmor"),
   );
-  const ulimits = new Map<string, number>();
-  for (const [kind, { hard }] of manifest.members.flatMap(({ limits }) => Object.entries(limits))) {
-    const both = [hard, ulimits.get(kind) ?? hard];
-    ulimits.set(kind, both.includes(-1) ? -1 : Math.max(...both));
-  }
-  const names = ["extra_hosts", "dns", "dns_opt", "dns_search"].map(
-    (field) => [field, ofMembers(field)] as const,
-  );
+  const sizeOf = (hard: number): number => (hard === -1 ? Number.MAX_VALUE : hard);
+  const raised = manifest.members
+    .flatMap(({ limits }) =>
+      Object.entries(limits).map(([kind, { hard }]) => [kind, hard] as const),
+    )
+    .filter(([kind, hard]) => sizeOf(hard) > (USUAL_LIMITS[kind] ?? Number.MAX_SAFE_INTEGER))
+    .sort(([, left], [, right]) => sizeOf(left) - sizeOf(right));
+  const names = ["dns", "dns_opt", "dns_search"].map((field) => [field, ofMembers(field)] as const);
   return {
     user: "0:0",
     cap_drop: [],
@@ -146,7 +161,10 @@ function rightsOf({ members }: ComposeGuest, manifest: Manifest): object {
     // Docker's AppArmor profile denies every mount.
     security_opt: [...security, "apparmor=unconfined"],
     sysctls: { "net.ipv4.ip_forward": "1" },
-    ulimits: Object.fromEntries(ulimits),
+    extra_hosts: ofMembers("extra_hosts").some((entry) => entry.endsWith(HOST_GATEWAY))
+      ? [`${HOST_GATEWAY}:${HOST_GATEWAY}`]
+      : [],
+    ulimits: Object.fromEntries(raised),
     ...Object.fromEntries(names.filter(([, values]) => values.length > 0)),
   };
 }

@@ -26,7 +26,7 @@ pause_before_check() {
     [ "$now" -ge "$passed_at" ] || pause=$check_start_interval
     case $is_health_awaited:$is_new:$health in
       yes:no:starting) pause=5 ;;
-      yes:no:* | no:yes:starting) pause=$((pause < 100 ? pause : 100)) ;;
+      yes:no:* | no:*:starting) pause=$((pause < 100 ? pause : 100)) ;;
     esac
   fi
   sleep "$((pause / 100)).$((pause / 10 % 10))$((pause % 10))"
@@ -128,7 +128,7 @@ supervise() {
   completed=$data/layers/$name/completed-$instance
   is_new=yes
   [ ! -e "$data/layers/$name/set-up" ] || is_new=no
-  [ "$is_set_up" = yes ] || ports=$set_up_ports
+  [ "$was_up" = yes ] || ports=$set_up_ports
   [ -n "$ports" ] || reach open
   # A completed job waits too, so that its dependants keep their order.
   for need in $needs; do

@@ -16,7 +16,7 @@ create_upper() {
 overlay() {
   mkdir -p "$data/work/$3" "$run/overlays/$3"
   ln -s "$2" "$run/overlays/$3.upper"
-  mount -t overlay -o nodev,index=off,metacopy=off \
+  mount -t overlay -o nodev,index=off,metacopy=off,redirect_dir=on \
     -o "lowerdir=$1,upperdir=$run/overlays/$3.upper,workdir=$data/work/$3" overlay "$run/overlays/$3"
 }
 
@@ -79,7 +79,7 @@ bound_folder() {
 link_folder() {
   local folder="$data/volumes/$2"
   [ -d "$folder" ] || folder=$run/overlays/$3
-  mkdir -p "$folder"
+  [ -e "$folder" ] || mkdir -p "$folder"
   ln -s "$folder" "$1"
 }
 

@@ -29,11 +29,11 @@ reach() {
   done
 }
 
-# A set-up waits for every member, and the host then flushes it. Any other boot waits only for the
-# ports that clients use, as a machine would serve them.
+# The first boot after `up` waits for every member, since services outside may depend on any of
+# them. A failover waits only for the ports that clients use, as a machine would serve them.
 until_ready() {
   for name in $members; do await "$name/open"; done
-  if [ "$is_set_up" = no ]; then
+  if [ "$was_up" = no ]; then
     for name in $members; do
       . "$plan/members/$name/settings"
       await "$name/started"
@@ -42,7 +42,11 @@ until_ready() {
       echo "awaits - the job $name to complete" >&4
       [ "$job" != yes ] || await "$name/ended"
     done
-    for name in $members; do : >"$data/layers/$name/set-up"; done
+    for name in $members; do
+      . "$plan/members/$name/settings"
+      : >"$data/layers/$name/set-up"
+      : >"$data/layers/$name/up-$instance"
+    done
   fi
   : >"$run/ready"
   echo ready >&4
@@ -91,8 +95,13 @@ done
 cd /
 . "$plan/storage"
 is_set_up=yes
-for name in $members; do [ -e "$data/layers/$name/set-up" ] || is_set_up=no; done
-[ "$is_set_up" = yes ] || echo installing >&4
+was_up=yes
+for name in $members; do
+  . "$plan/members/$name/settings"
+  [ -e "$data/layers/$name/set-up" ] || is_set_up=no
+  [ -e "$data/layers/$name/up-$instance" ] || was_up=no
+done
+[ "$was_up" = yes ] || echo installing >&4
 
 for name in $members; do
   (
