@@ -27,7 +27,7 @@ const PROJECT = {
     secrets: [{ source: word, uid: "1000", mode: 0400 }]
     ulimits: { nofile: 900 }
     extra_hosts: ["own:127.0.0.9", "machine:host-gateway"]
-    healthcheck: { test: 'test "$$(cat /switch)" = on && : >/scratch/checked', interval: 1s }
+    healthcheck: { test: 'test "$$(cat /switch)" = on && : >/scratch/checked || sleep 777', interval: 1s, timeout: 1s }
     volumes: [/data, ./store.cjs:/store.cjs, ./site:/site, ./note:/note, ./switch:/switch:ro,
       scratch:/scratch, ./site/page:/page:ro]
 volumes: { scratch: { driver_opts: { type: tmpfs, device: tmpfs } } }
@@ -76,6 +76,11 @@ await t.test(
       );
       const script = `node -e 'fs.renameSync("/site/folder", "/site/moved")' && echo new >/site/page && cat /page && stat -c %u /run/secrets/word`;
       t.equal(await stack.inMember(active, "db", script), "new\n1000");
+      t.notMatch(
+        await stack.inMember(active, "db", "busybox ps"),
+        /sleep 777$/m,
+        "a hung check is killed",
+      );
       await send("PUT");
       await stack.compose(`kill host-${active}`);
       t.equal(await eventually(() => send("GET")), "stored stored stored stored missing");

@@ -30,6 +30,7 @@ import {
 } from "./inherited.ts";
 import { problemsOfProject, problemsOfPublished } from "./refusals.ts";
 
+const JOB_NOTE = "Nothing ran here: this job runs in the guest, at the first `up` after `down`.";
 const HEALTHY = { condition: "service_healthy" } as const;
 const STARTED = { condition: "service_started" } as const;
 
@@ -159,7 +160,7 @@ function placeholderOf(member: Member, guest: ComposeGuest): object {
   );
   return {
     ...without(["ports", "labels", "links"]),
-    entrypoint: mustComplete ? [BUSYBOX, "true"] : [BUSYBOX, "sleep", "inf"],
+    entrypoint: mustComplete ? [BUSYBOX, "echo", JOB_NOTE] : [BUSYBOX, "sleep", "inf"],
     command: [],
     init: true,
     restart: "no",

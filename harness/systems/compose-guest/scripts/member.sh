@@ -32,6 +32,17 @@ pause_before_check() {
   sleep "$((pause / 100)).$((pause / 10 % 10))$((pause % 10))"
 }
 
+# The timeout ends only crun. The check leads a process group of its own.
+run_check() {
+  local leader
+  : >"$state/check.pid"
+  timeout "$check_timeout" $crun exec --pid-file "$state/check.pid" --process "$own/check.json" \
+    "$name" >"$state/check" 2>&1 && return
+  read -r leader <"$state/check.pid"
+  [ -z "$leader" ] || kill -KILL "-$leader" "$leader" 2>/dev/null
+  return 1
+}
+
 watch_health() {
   local health=starting passed_at
   read_clock
@@ -39,7 +50,7 @@ watch_health() {
   until [ -e "$run/stopping" ]; do
     pause_before_check
     if [ ! -e "$state/pid" ]; then continue; fi
-    if timeout "$check_timeout" $crun exec --process "$own/check.json" "$name" >"$state/check" 2>&1; then
+    if run_check; then
       read_clock
       passed_at=$now
       [ "$health" = healthy ] || report "$name" healthy
