@@ -5,7 +5,7 @@ import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { runFaultline } from "../campaign/run-faultline.ts";
 import type { Bench } from "./bench.ts";
 import { atMost } from "./compose.ts";
-import { releasedRoot } from "./released.ts";
+import { releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 import { watchHostMemory } from "./service.ts";
 

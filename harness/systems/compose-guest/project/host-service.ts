@@ -153,7 +153,8 @@ function rightsOf({ members }: ComposeGuest, manifest: Manifest): object {
     .sort(([, left], [, right]) => sizeOf(left) - sizeOf(right));
   const names = ["dns", "dns_opt", "dns_search"].map((field) => [field, ofMembers(field)] as const);
   return {
-    user: "0:0",
+    // Engine 20.10 cannot write a secret into a container whose user has a group.
+    user: "root",
     cap_drop: [],
     cap_add: ofMembers("cap_add", HOST_CAPABILITIES),
     devices: [...new Set([...Object.keys(DEVICES), ...devices])],
