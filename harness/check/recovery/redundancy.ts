@@ -5,6 +5,7 @@
  */
 import type { Micros, Recovery, RunEvent } from "../../record/types.ts";
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
+import { withoutClientNetwork } from "./client-network.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 import { type RedundancyChange, RedundancyReports } from "./redundancy-reports.ts";
 import { recoveryEvents } from "./stages.ts";
@@ -24,6 +25,8 @@ export interface FaultEffect {
   readonly failures: readonly Failure[];
   /** It can cause one loss after another, until it is healed. */
   readonly isRecurring: boolean;
+  /** The periods in which it cut links between a host and the clients. */
+  readonly clientCuts?: readonly Gap[];
 }
 
 /** @param redundantSince the end of the previous loss, which accounts for all earlier failures */
@@ -58,6 +61,17 @@ function lossesOf(
   return from === null ? losses : [...losses, { from, to: Infinity }];
 }
 
+/** Losses that overlap are one. */
+function joined(losses: readonly Gap[]): readonly Gap[] {
+  const all: Gap[] = [];
+  for (const loss of losses.toSorted((left, right) => left.from - right.from)) {
+    const last = all.at(-1);
+    if (last === undefined || loss.from >= last.to) all.push(loss);
+    else all[all.length - 1] = { from: last.from, to: Math.max(last.to, loss.to) };
+  }
+  return all;
+}
+
 export type RedundancyFigures = Pick<Recovery, "redundantMs" | "redundancyLosses" | "isPreElected">;
 
 /**
@@ -73,8 +87,13 @@ export function redundancyMeter(
   }),
 ): (fault: FaultInstant, next: Micros) => RedundancyFigures {
   const changes = new RedundancyReports().take(recoveryEvents(events));
-  const failures = faultsOf(events).flatMap((fault) => effectOf(fault).failures);
-  const losses = lossesOf(changes, failures).filter(({ from }) => from <= until);
+  const effects = faultsOf(events).map((fault) => effectOf(fault));
+  const failures = effects.flatMap((effect) => effect.failures);
+  const cuts = effects.flatMap((effect) => effect.clientCuts ?? []);
+  const unreachable = withoutClientNetwork(events, cuts, until);
+  const losses = joined([...lossesOf(changes, failures), ...unreachable]).filter(
+    ({ from }) => from <= until,
+  );
   const preElected = changes.flatMap(({ at, state }, index) =>
     state === "pre-elected" ? { from: at, to: changes[index + 1]?.at ?? Infinity } : [],
   );

@@ -58,6 +58,7 @@ export function timeToRedundancy(
   reports: readonly Report[],
   stops: readonly Stop[],
   { from, to }: Readonly<Record<"from" | "to", number>>,
+  withoutClients: readonly (readonly [number, number])[] = [],
 ): { readonly us: number; readonly losses: number } {
   const isRedundant = (index: number): boolean =>
     ["a", "b"].every(
@@ -71,8 +72,13 @@ export function timeToRedundancy(
     const possible = since.filter(({ perhaps }) => at <= perhaps).map((stop) => stop.at);
     return sure.length > 0 ? Math.min(...sure) : most(possible) || at;
   });
-  const lengths = [0, ...starts].flatMap((start, index) => {
-    const end = returns[index]?.at ?? Infinity;
+  const reported = [0, ...starts].map((at, index) => [at, returns[index]?.at ?? Infinity] as const);
+  const periods = [...reported, ...withoutClients];
+  const isEdge = (at: number): boolean => !periods.some(([start, end]) => start < at && at < end);
+  const edges = (side: 0 | 1): number[] =>
+    [...new Set(periods.map((period) => period[side]))].filter(isEdge).sort((a, b) => a - b);
+  const joined = edges(0).map((at) => [at, edges(1).find((end) => end > at) ?? at] as const);
+  const lengths = (withoutClients.length === 0 ? reported : joined).flatMap(([start, end]) => {
     return end > from && (start < to || start <= from) ? end - Math.max(start, from) : [];
   });
   return { us: lengths.reduce((sum, us) => sum + us, 0), losses: lengths.length };

@@ -7,11 +7,19 @@ import { downtime, lostWrites, type Request, type Stop, timeToRedundancy } from 
 type Line = Readonly<
   Record<"at" | "op" | "step" | "atInjectUs", number> &
     Record<"type" | "f" | "key" | "role" | "site" | "value" | "why" | "right" | "host", string> &
-    Record<"what" | "source" | "state" | "derived" | "process" | "fault" | "target", string>
+    Record<
+      "what" | "source" | "state" | "derived" | "process" | "fault" | "target" | "code",
+      string
+    >
 >;
 interface Plan {
   readonly workload: { readonly probePeriodMs: number };
-  readonly steps: readonly { readonly downMs?: number; readonly upMs?: number }[];
+  readonly steps: readonly {
+    readonly downMs?: number;
+    readonly upMs?: number;
+    readonly channels?: readonly string[];
+    readonly on?: string;
+  }[];
 }
 type Figure = "measuredMs" | "silentMs" | "redundantMs" | "redundancyLosses";
 interface Verdict {
@@ -124,22 +132,48 @@ function redundancyIn(events: readonly Line[], plan: Plan, setting: Setting, unt
         healedAt: heal?.at ?? Infinity,
       };
     });
-  const stops = faults.flatMap(({ fault, target, at, healedAt, downMs = 0, upMs = 0 }): Stop[] => {
-    if (fault === "flap-link") {
-      const cycle = 1_000 * (downMs + upMs);
-      const downs = Array.from(
-        { length: Math.ceil((healedAt - at) / cycle) },
-        (_, n) => at + n * cycle,
+  const stops = faults.flatMap(
+    ({ fault, target, at, healedAt, downMs = 0, upMs = 0, channels, on }): Stop[] => {
+      if (fault === "flap-link") {
+        const cycle = 1_000 * (downMs + upMs);
+        const downs = Array.from(
+          { length: Math.ceil((healedAt - at) / cycle) },
+          (_, n) => at + n * cycle,
+        );
+        return downs.map((down) => ({ at: down, surely: down, perhaps: down + 1_000 * downMs }));
+      }
+      if (SLOWING.includes(fault)) return [];
+      const isCut = fault.endsWith("-link");
+      const named = channels?.join() ?? on?.split("/")[1];
+      const isPrompt = isCut && named !== undefined && !/quorum|storage/.test(named);
+      const slowed = faults.filter(
+        (one) => isPrompt && SLOWING.includes(one.fault) && one.healedAt > at,
       );
-      return downs.map((down) => ({ at: down, surely: down, perhaps: down + 1_000 * downMs }));
-    }
-    if (SLOWING.includes(fault)) return [];
-    const isCut = fault.endsWith("-link");
-    const perhaps = healedAt + (isCut ? 0 : setting.failoverUs);
-    const isQuorum = isCut ? target.includes("quorum") : setting.services.includes(target);
-    const isOnlyQuorum = isQuorum && setting.services.length === 1;
-    return [{ at, surely: Math.max(at + setting.failoverUs, isOnlyQuorum ? perhaps : 0), perhaps }];
-  });
+      const perhaps = Math.min(
+        healedAt + (isCut ? 0 : setting.failoverUs),
+        ...slowed.map((one) => one.at),
+      );
+      const isQuorum = isCut ? target.includes("quorum") : setting.services.includes(target);
+      const isOnlyQuorum = isQuorum && setting.services.length === 1;
+      return [
+        { at, surely: Math.max(at + setting.failoverUs, isOnlyQuorum ? perhaps : 0), perhaps },
+      ];
+    },
+  );
+  const lanCuts = faults
+    .filter(({ fault, target }) => !SLOWING.includes(fault) && /\blan\b/.test(target))
+    .flatMap(({ at, healedAt, downMs, upMs = 0 }): [number, number][] => {
+      if (downMs === undefined) return [[at, healedAt < until ? healedAt : Infinity]];
+      const cycle = 1_000 * (downMs + upMs);
+      const length = Math.ceil((healedAt - at) / cycle);
+      return Array.from({ length }, (_, n) => [
+        at + n * cycle,
+        Math.min(healedAt, at + n * cycle + 1_000 * downMs),
+      ]);
+    });
+  const withoutClients = events
+    .filter(({ code }) => code === "nic-down")
+    .flatMap(({ at }) => lanCuts.filter(([from, to]) => from <= at && at <= to).slice(-1));
   const reports = events
     .filter(({ what, at }) => (what === "state" || what === "exit") && at <= until)
     .map(({ at, what, source, process, derived }) => {
@@ -151,6 +185,6 @@ function redundancyIn(events: readonly Line[], plan: Plan, setting: Setting, unt
       faults[index + 1]?.at ?? Infinity,
       /-(link|clock)$/.test(fault) ? healedAt : 0,
     );
-    return { from, ...timeToRedundancy(reports, stops, { from, to }) };
+    return { from, ...timeToRedundancy(reports, stops, { from, to }, withoutClients) };
   });
 }
