@@ -23,9 +23,14 @@ export const recordingSchema = v.pipe(
     source: v.optional(v.string()),
     /**
      * The time that the file does not cover before each of these samples. Null: an unknown length.
+     * `partialMs` of that time are the sample itself, if only some of its devices have a value.
      * Absent for a `--rate`, and in the sweeps of release 0.8.0, whose samples count as repeating.
      */
-    gaps: v.optional(v.array(v.object({ sample: amount, forMs: v.nullable(amount) }))),
+    gaps: v.optional(
+      v.array(
+        v.object({ sample: amount, forMs: v.nullable(amount), partialMs: v.optional(amount) }),
+      ),
+    ),
     /** The rate of a first report of iostat, if it is above every sample. */
     leftOutPeak: v.optional(amount),
     /** The name of a column without a unit, which was read as bytes a second. */

@@ -31,14 +31,16 @@ export function withIdleGaps(recording: Recording): Recording {
   const { gaps = [] } = recording;
   if (gaps.length === 0) return recording;
   const spanMs = spanOf(recording);
-  const gapsMs = new Map(gaps.map(({ sample, forMs }) => [sample, forMs ?? spanMs]));
+  const gapsMs = new Map(
+    gaps.map(({ sample, forMs, partialMs = 0 }) => [sample, (forMs ?? spanMs) - partialMs]),
+  );
   const anchors = new Map(recording.anchors.map((anchor) => [anchor.atMs, anchor]));
   const filled: Recording = { bytesPerSecond: [], lengthsMs: [], anchors: [], gaps: [] };
   let recordedMs = 0;
   let missingMs = 0;
   for (const [sample, lengthMs] of recording.lengthsMs.entries()) {
-    const gapMs = gapsMs.get(sample);
-    if (gapMs !== undefined) {
+    const gapMs = gapsMs.get(sample) ?? 0;
+    if (gapMs > 0) {
       filled.bytesPerSecond.push(0);
       filled.lengthsMs.push(gapMs);
       missingMs += gapMs;

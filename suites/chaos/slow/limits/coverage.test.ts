@@ -40,9 +40,9 @@ await ask(folder, `${FLAGS} --objective rpo<15m`);
 const STORED = readFileSync(join(folder, ".faultline/limits/latest/sweep.json"), "utf8");
 
 /** The same question about another file, without the time that a page takes to draw. */
-async function sweepOf(load: string): Promise<Sweep> {
+async function sweepOf(load: string, device?: string): Promise<Sweep> {
   writeFileSync(join(folder, "load"), load);
-  const { recording } = await readRecording({ file: "load" }, folder);
+  const { recording } = await readRecording({ file: "load", device }, folder);
   return { ...(JSON.parse(STORED) as Sweep), recording };
 }
 
@@ -156,7 +156,7 @@ await t.test("removing or merging samples never gains a yes", async (t) => {
   t.ok(seen.no > 10 && seen.yes > 10, `whole recordings: ${JSON.stringify(seen)}`);
 });
 
-const csvOf = (head: string, seconds: number, rates: readonly (number | null)[]): string =>
+const csvOf = (head: string, seconds: number, rates: readonly (number | string | null)[]): string =>
   [
     `time,${head}`,
     ...rates.map((rate, row) => `${1_772_445_600 + seconds * row},${rate ?? ""}`),
@@ -177,6 +177,20 @@ await t.test("a gap withholds a yes only if a disk could write enough in it", as
     (await withGap(times(10, null)))?.decision?.condition,
     "yes if the gap of 10 s after 2026-03-02 UTC 10:01:39 hides under 10.6 GB",
   );
+});
+
+await t.test("a blank cell of one disk hides no writes of another", async (t) => {
+  const withRows = async (early: readonly string[]) => {
+    const load = csvOf("a MB/s,b MB/s", 60, [...early, ...times(200, "0,0")]);
+    return recoveryOf(await sweepOf(load, "a MB/s,b MB/s"), objectivesOf(["rpo < 15m"]));
+  };
+  for (const first of ["0,", "0,0"]) {
+    // 72 GB take the link 100 minutes.
+    const { decision, lag } = (await withRows([first, ...times(30, "40,")])) ?? {};
+    t.same([decision?.answer, Math.round((lag?.worstMs ?? 0) / 60_000)], ["no", 100], first);
+  }
+  t.match((await withRows(["1,"]))?.decision?.condition, /^yes if the gap of 60 s/);
+  t.equal((await withRows(["1,1"]))?.decision?.answer, "yes");
 });
 
 await t.test("means that overlap hide no burst", async (t) => {

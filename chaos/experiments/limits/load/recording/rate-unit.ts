@@ -12,6 +12,9 @@ const AMOUNT = /(?:Volume|Disk|EBS)WriteBytes|_total\b|\bwal_bytes\b|bytes\W+sum
 const MADE_A_RATE = /rate\(|derivative|PERIOD\(/i;
 const OTHER_RATE = /[a-z] ?(?:\/|per) ?s(?:ec(?:ond)?)?\b|iops|write.?ops|\btps\b|%/i;
 const SCALED = /(?:\bx|×) ?10|thousand|million|\bw?[kmg][ -]b(?:ytes?|its?)?\b/i;
+/** Beside a rate of plain bytes, a size or a factor may be its scale: `B/s (KB)` or `B/s / 1024`. */
+const OTHER_SCALE =
+  /(?<!\d )\b(?:[kmg]i?|kilo|mega|giga)(?:b|bytes?|bits?)\b|(?:[(*/]|\bin) ?(?:10(?:00|24|48)|1e\d)/i;
 /** A query of Prometheus without its labels, and the constants that it is scaled by. */
 const QUERY =
   /^[\w\s(),]*rate\(\w+_bytes(?:_written)?(?:_total)?\)[\w\s(),]*((?:[*/] ?[1-9][\d.e]*[ )]*)*)$/;
@@ -25,7 +28,9 @@ export function unitIn(text: string): Unit | undefined {
   const units = [...words.matchAll(UNIT)];
   const rates = units.filter(({ groups }) => groups?.["period"] !== undefined);
   const [rate = ofSysstat ?? unitOfQuery(text), other] = new Set(rates.map(bytesPerSecondOf));
-  if (other !== undefined || SCALED.test(words)) return flawed(text, "has no single unit");
+  const isPlain = rates.some(({ groups }) => groups?.["prefix"] === undefined);
+  if (other !== undefined || SCALED.test(words) || (isPlain && OTHER_SCALE.test(words)))
+    return flawed(text, "has no single unit");
   if (rate !== undefined || MADE_A_RATE.test(text)) return rate;
   if (AMOUNT.test(text) || units.some(({ groups }) => groups?.["prefix"] !== undefined))
     return flawed(text, "is an amount and not a rate");

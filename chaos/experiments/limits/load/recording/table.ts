@@ -94,15 +94,12 @@ export class Table {
       pages[Math.floor(report / PAGE)]?.fill(0, report % PAGE);
   }
 
-  /** The sum of these devices in each report. */
-  ratesOf(devices: readonly string[]): Float64Array {
-    const rates = new Float64Array(this.#count);
-    for (const device of devices) {
-      const pages = this.#devices.get(device) ?? [];
-      for (let at = 0; at < rates.length; at += 1)
-        rates[at] = (rates[at] ?? 0) + (pages[Math.floor(at / PAGE)]?.[at % PAGE] ?? 0);
-    }
-    return rates;
+  /** The rate of this device in each report. NaN is a missing value. */
+  ratesOf(device: string): Float32Array {
+    const pages = this.#devices.get(device) ?? [];
+    return new Float32Array(this.#count).map(
+      (_, at) => pages[Math.floor(at / PAGE)]?.[at % PAGE] ?? 0,
+    );
   }
 
   /** The most that these devices wrote in a report that was left out. */

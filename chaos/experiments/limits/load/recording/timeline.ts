@@ -4,6 +4,7 @@
  * A report of iostat or sar is the mean since the one before, however late it comes. A row of a CSV
  * covers one interval, so a longer step means that rows are missing.
  */
+import { sum } from "simple-statistics";
 import {
   DAY_MS,
   describeGaps,
@@ -43,7 +44,9 @@ const ROUNDING_MS = 1_000;
 const ASK_INTERVAL = "Give the time between reports, as in --load-interval 5s";
 
 export function seriesOf(table: Table, { devices, tool, intervalMs }: Choice): Recording {
-  const rates = table.ratesOf(devices);
+  const columns = devices.map((device) => table.ratesOf(device));
+  const knownRatesOf = (report: number): number[] =>
+    columns.map((rates) => rates[report] ?? Number.NaN).filter((rate) => !Number.isNaN(rate));
   const windows = devices.flatMap((device) => table.windows.get(device) ?? []);
   const clock = clockOf(table, tool);
   const { reports } = clock;
@@ -62,16 +65,18 @@ export function seriesOf(table: Table, { devices, tool, intervalMs }: Choice): R
   let atMs = 0;
   let missingMs = 0;
   for (const [position, report] of reports.entries()) {
-    const rate = rates[report] ?? Number.NaN;
+    const rates = knownRatesOf(report);
     missingMs += stepsMs[position] ?? 0;
-    if (table.unmeasured.has(report) || Number.isNaN(rate)) continue;
+    if (table.unmeasured.has(report) || rates.length === 0) continue;
     const lengthMs = lengthsMs[position] ?? 0;
-    const forMs = Number.isNaN(missingMs) ? null : missingMs - lengthMs;
-    if (atMs > 0 && (forMs === null || forMs > 0))
-      gaps.push({ sample: series.lengthsMs.length, forMs });
+    const partialMs = rates.length < devices.length ? lengthMs : 0;
+    const unknownMs = partialMs + (atMs > 0 ? missingMs - lengthMs : 0);
+    const forMs = Number.isNaN(unknownMs) ? null : unknownMs;
+    if (forMs === null || forMs > 0)
+      gaps.push({ sample: series.lengthsMs.length, forMs, ...(partialMs > 0 && { partialMs }) });
     missingMs = 0;
     atMs += lengthMs;
-    series.bytesPerSecond.push(Math.round(rate));
+    series.bytesPerSecond.push(Math.round(sum(rates)));
     series.lengthsMs.push(lengthMs);
     const date = dateOf[report] ?? "";
     const clockMs = clocksMs[report] ?? 0;
@@ -83,7 +88,7 @@ export function seriesOf(table: Table, { devices, tool, intervalMs }: Choice): R
   }
   // The first row of perfmon is always blank.
   const ends = [reports[tool === "perfmon" ? 1 : 0], reports.at(-1)];
-  if (ends.some((report) => report !== undefined && Number.isNaN(rates[report])))
+  if (ends.some((report) => report !== undefined && knownRatesOf(report).length === 0))
     table.cautions.add("starts or ends with rows that have no value, which are left out.");
   if (gaps.length > 0) table.cautions.add(`does not show the load in ${describeGaps(series)}.`);
   if (windows.some(({ isMean }) => !isMean))
