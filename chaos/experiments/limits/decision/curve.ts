@@ -72,7 +72,15 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
         : nearestTo(curve.limit.rttMs, counted);
     const cost = shown && mainCostOf(shown, objectives, sweep);
     const obstacle = obstacleOf(measured, objectives, sweep, curve);
-    return { ...curve, decision: null, ...(cost && { cost }), ...(obstacle && { obstacle }) };
+    const nearest = measured[0] && decide(measured[0], objectives, sweep.basis);
+    const condition = nearest?.condition && `at its nearest point, ${nearest.condition}`;
+    return {
+      ...curve,
+      decision: null,
+      ...(cost && { cost }),
+      ...(obstacle && { obstacle }),
+      ...(condition && { condition }),
+    };
   }
   const decision = decisionOf(sweep, asked, objectives, curve);
   const stretch = sweep.stretchMeasurements?.find((point) => point.level === level);

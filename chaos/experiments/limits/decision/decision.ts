@@ -22,7 +22,7 @@ import { partsOf, roundTripsOf } from "./batch.ts";
 import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
 import { merge } from "./cases.ts";
 import { bestCaseOf, figureOf } from "./estimate.ts";
-import { exact, type Figure, intervalOf, toEstimate } from "./figure.ts";
+import { exact, type Figure, intervalOf, round, toEstimate } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { remedyFor } from "./remedies.ts";
 import { QUARTILE } from "./round-trips.ts";
@@ -256,7 +256,35 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
       condition: `yes if your software adds under ${describeBudget(leftMs)} to a commit`,
     };
   };
-  return merge([{ ends: [{ ...fast, estimate: slow.estimate }, slow], open }]);
+  const usual = { ...fast, estimate: slow.estimate };
+  const fastest = withFastestSoftware(usual, point, objective, basis);
+  return merge([{ ends: [fastest, usual, slow], open }]);
+}
+
+/** The time of an operation is assumed too, so a no must hold without it. */
+function withFastestSoftware(
+  usual: Judgement,
+  point: Measurement,
+  objective: Objective,
+  basis: Basis,
+): Judgement {
+  const { metric, bound, text } = objective;
+  const { answer, estimate, margin } = usual;
+  if (answer !== "no" || estimate === null || !("percentile" in metric)) return usual;
+  const { batch, operations, processingMs } = basis;
+  const inRequest = batch === undefined ? (operations?.length ?? 1) : batch.writes + batch.reads;
+  const count = metric.kind === "request" ? inRequest : 1;
+  const low = round(
+    Math.max(estimate.low - count * processingMs, bestCaseOf(metric, point, basis) ?? 0),
+  );
+  if (low >= bound) return usual;
+  const leftMs = processingMs - (estimate.low - bound) / count;
+  return {
+    ...undecided(text, "software", point, basis),
+    estimate: { ...estimate, low },
+    margin,
+    condition: `no, unless your software takes under ${describeBudget(leftMs)} an operation`,
+  };
 }
 
 function judgeEstimate(point: Measurement, objective: Objective, basis?: Basis): Judgement {

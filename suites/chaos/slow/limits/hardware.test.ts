@@ -55,13 +55,20 @@ await t.test("a test of the disk gives no yes that the software could undo", asy
   t.match(reasons[0], /--base-latency, or your application/);
   for (const [more, expected] of [
     ["--objective=requestp50<33ms", "yes"],
-    ["--objective=requestp50<14ms", "no"],
+    ["--objective=requestp50<12.6ms", "no, unless your software takes under 0.5 ms an operation"],
+    ["--objective=requestp50<12.6ms --base-latency=2ms", "yes"],
+    ["--objective=requestp50<10.5ms", "no"],
     ["--objective=requestp50<24ms --base-latency=22ms", "no"],
     ["--objective=requestp50<24ms --base-latency=13ms", "yes"],
   ] as const) {
     const { out } = await commandHere(dir, "limits", "--from", LATEST, ...more.split(" "));
     t.equal(out.split("\n")[0], `5 ms round trip: ${expected}`, more);
   }
+  t.match(
+    await ask(dir, "--rtt 2,5ms --samples 40 --flush fio.txt --objective writep50<5.05ms"),
+    { status: 2, answer: /at its nearest point, yes if your software adds under 1.7 ms/ },
+    "a range",
+  );
 });
 
 await fullSizeTest("under load, the condition gets a yes when it is typed in", {}, async (t) => {
