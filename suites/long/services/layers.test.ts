@@ -67,7 +67,7 @@ await t.test(
       t.equal(await send("GET", ["/site/page", "/note"]), "own own");
       t.match(
         await send("GET", ["/proc/self/limits", "/etc/hosts"]),
-        /open files +900 .*9 own\n[\d.]+ machine\n/s,
+        /open files +900 .*\n[\d.]+ machine\n127.0.0.9 own\n/s,
       );
       t.not(
         await stack.compose("exec -T host-a sh -c", "ulimit -n"),

@@ -32,14 +32,11 @@ pause_before_check() {
   sleep "$((pause / 100)).$((pause / 10 % 10))$((pause % 10))"
 }
 
-# The timeout ends only crun. The check leads a process group of its own.
+# The timeout ends only crun, so the check gets a process group of its own.
 run_check() {
-  local leader
-  : >"$state/check.pid"
-  timeout "$check_timeout" $crun exec --pid-file "$state/check.pid" --process "$own/check.json" \
-    "$name" >"$state/check" 2>&1 && return
-  read -r leader <"$state/check.pid"
-  [ -z "$leader" ] || kill -KILL "-$leader" "$leader" 2>/dev/null
+  setsid timeout -s KILL "$check_timeout" $crun exec --process "$own/check.json" "$name" >"$state/check" 2>&1 &
+  wait $! 2>/dev/null && return
+  kill -KILL "-$!" 2>/dev/null
   return 1
 }
 
