@@ -14,6 +14,7 @@ import { docker, skipWithoutDocker } from "../../support/docker.ts";
 import { inProject, latestVerdict } from "../../support/stacks.ts";
 import { losesGiteasWrites, measuresGitea } from "./protected-gitea.ts";
 import { protectsMiniflux } from "./protected-miniflux.ts";
+import { agreesWithCount, WHOLE_STACK_RUNS } from "./whole-stacks.ts";
 
 const FOLDER = "suites/long/applications";
 const IMAGES = ["postgres", "mariadb", "rabbitmq", "miniflux", "wordpress", "gitea", "celery"];
@@ -91,3 +92,9 @@ await t.test("Gitea's downtime on the pair is what an outside client sees", { ..
 await t.test("Gitea on the pair fails with fsync=off", { ...options }, (t) =>
   losesGiteasWrites(t, copyOf(t, "gitea")),
 );
+
+for (const run of WHOLE_STACK_RUNS) {
+  await t.test(`all of ${run.name} with ${run.requests} in ${run.scenario}`, { ...options }, (t) =>
+    agreesWithCount(t, copyOf(t, run.name), run),
+  );
+}
