@@ -1,6 +1,6 @@
 /** The check `members`: no member of a compose guest stays down after its own exit. */
-import { eventsNamed } from "../../record/events.ts";
-import type { RunEvent } from "../../record/types.ts";
+import { eventsNamed, type StoredEvent } from "../../record/events.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
 
@@ -21,6 +21,7 @@ export function checkMembers(events: readonly RunEvent[]): GuestTrouble {
   };
   const warnings = [
     ...described("restarting").map((exit) => `${exit}, and its restart policy started it again.`),
+    ...lateCompletions(changes, servedAt),
     ...described("unhealthy").map((member) => `${member} failed its health check.`),
   ];
   const count = new Set(changes.map(({ member }) => member)).size;
@@ -36,4 +37,22 @@ export function checkMembers(events: readonly RunEvent[]): GuestTrouble {
     };
   const why = `${exits.join(". ")}. No restart policy started it again; its output is in that host's guest log`;
   return { checks: [{ name, verdict: "fail", why, concern: "exits" }], warnings };
+}
+
+/** The set-up waits for every known job, so a later success may be a server that has given up. */
+function lateCompletions(
+  changes: readonly StoredEvent<"guest-member">[],
+  servedAt: Micros,
+): readonly string[] {
+  const completions = changes.filter(({ state }) => state === "completed");
+  return completions
+    .filter(
+      (change) =>
+        change.at > servedAt &&
+        completions.find(({ member }) => member === change.member) === change,
+    )
+    .map(
+      ({ member }) =>
+        `${member} exited with status 0, and was taken for a job. If it must keep running, give it the label faultline.job: false.`,
+    );
 }

@@ -46,6 +46,15 @@ await t.test("a member that stays down fails a run, and one that restarts is nam
   });
 });
 
+await t.test(
+  "an exit with 0 after the start is named, unless a failover only skipped a job",
+  async (t) => {
+    const late = change(2_000, "mailer", "completed");
+    t.match(checkMembers([...BOOT, late]).warnings, [/^mailer exited with status 0/]);
+    t.same(checkMembers([change(50, "mailer", "completed"), ...BOOT, late]).warnings, []);
+  },
+);
+
 await t.test("status lists the members of the active host", async (t) => {
   const statusAfter = (events: readonly RunEvent[], active: string | null = "a") => ({
     vms: [

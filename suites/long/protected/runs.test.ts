@@ -90,6 +90,32 @@ await t.test("the protected service may be the web application", { ...options },
   t.match(checksOf(latestVerdict(cwd))["durability"], /^pass/);
 });
 
+await t.test(
+  "a member that gives up after the failover fails the run",
+  { ...options },
+  async (t) => {
+    const cwd = t.testdir(NOTES);
+    const mailer = "{ image: node:24-slim, command: [sh, -c, 'mkdir /lock || exit 0; sleep inf'] }";
+    const assets = "{ image: node:24-slim, command: [mkdir, /assets] }";
+    edit(cwd, "compose.yml", "services:", `services:\n  mailer: ${mailer}\n  assets: ${assets}`);
+    const { status, out, err } = await inProject(cwd, RUN.replace("#db", ""));
+    t.equal(status, 1, "exit status", { out, err });
+    t.match(
+      checksOf(latestVerdict(cwd))["members"],
+      /^fail: On host ., mailer exited with status 0\. No/,
+    );
+  },
+);
+
+await t.test("a member that does not start gets its cause", { ...options }, async (t) => {
+  const cwd = copyOfGuestbook(t);
+  edit(cwd, "compose.yml", "    restart: on-failure\n", "");
+  writeFileSync(join(cwd, "app.mjs"), 'throw new Error("cannot use " + process.env.PGPASSWORD)');
+  const { status, out } = await inProject(cwd, RUN.replace("#db", ""));
+  t.equal(status, 3);
+  t.match(flat(out), /Error: cannot use \[secret\].*app exited with status 1/);
+});
+
 await t.test("a service that exits in the outage is named", { ...options }, async (t) => {
   const cwd = copyOfGuestbook(t);
   edit(cwd, "compose.yml", "    restart: on-failure\n", "");

@@ -50,7 +50,7 @@ export interface Launch {
   /** A service inside or outside the guest waits for its health or its completion. */
   readonly isAwaited: boolean;
   readonly health?: HealthCheck;
-  /** A set-up waits for a job. With `maybe`, only a successful exit shows that it is one. */
+  /** A set-up waits for a job. With `maybe`, a success in the first boot shows that it is one. */
   readonly job: "yes" | "maybe" | "no";
   /** `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`. */
   readonly restart: string;

@@ -32,11 +32,17 @@ pause_before_check() {
   sleep "$((pause / 100)).$((pause / 10 % 10))$((pause % 10))"
 }
 
-# The timeout ends only crun, so the check gets a process group of its own.
+# The timeout ends only crun, which has put the check into a process group of its own.
 run_check() {
-  setsid timeout -s KILL "$check_timeout" $crun exec --process "$own/check.json" "$name" >"$state/check" 2>&1 &
-  wait $! 2>/dev/null && return
-  kill -KILL "-$!" 2>/dev/null
+  local process fields
+  : >"$state/check.pid"
+  { timeout -s KILL "$check_timeout" $crun exec --pid-file "$state/check.pid" \
+    --process "$own/check.json" "$name" >"$state/check" 2>&1; } 2>/dev/null && return
+  read -r process <"$state/check.pid"
+  read -r fields 2>/dev/null <"/proc/${process:-none}/stat" || return
+  # shellcheck disable=SC2086 # The state, the parent and the group follow the name.
+  set -- ${fields##*) }
+  [ "$3" -le 1 ] || kill -KILL "-$3"
   return 1
 }
 
@@ -137,6 +143,8 @@ supervise() {
   is_new=yes
   [ ! -e "$data/layers/$name/set-up" ] || is_new=no
   [ "$was_up" = yes ] || ports=$set_up_ports
+  # What ran until a failover is taken for a server, so its exit is reported.
+  [ "$job:$was_up" != maybe:yes ] || job=no
   [ -n "$ports" ] || reach open
   # A completed job waits too, so that its dependants keep their order.
   for need in $needs; do

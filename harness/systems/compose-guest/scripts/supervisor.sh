@@ -75,7 +75,7 @@ until_end() {
   fi
   # The host quotes the last lines of the output, which must be those of this member.
   if [ "$name" != "$members" ]; then
-    killall awk 2>/dev/null || :
+    killall -STOP awk 2>/dev/null || :
     cat "$run/members/$name/last-lines" 2>/dev/null || :
     echo "$name exited with status $status"
   fi
