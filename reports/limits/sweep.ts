@@ -6,6 +6,7 @@
 
 import * as v from "valibot";
 import { isSimulated } from "../../harness/record/beds.ts";
+import { type interruptionSchema, linkHistorySchema } from "./link-schema.ts";
 import { loadSchema, recordingSchema } from "./load.ts";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
@@ -88,27 +89,6 @@ const basisSchema = v.object({
   timeLimitMs: v.optional(amount),
   /** Absent in the sweeps of release 0.7.0 and earlier. */
   load: v.optional(loadSchema),
-});
-
-const interruptionSchema = v.object({
-  kind: v.picklist(["outage", "stall"]),
-  /** When it happened, as text for the reports. */
-  when: v.string(),
-  forMs: amount,
-  /** Pings sample the link, so an outage may have been this long. */
-  atMostMs: amount,
-});
-
-/**
- * The events in a `--ping` file. `stretch` is the sustained period with the most delay and loss.
- */
-const linkHistorySchema = v.object({
-  spanMs: amount,
-  /** The failure timeout that the interruptions are compared with. */
-  timeoutMs: amount,
-  /** Longest first. */
-  interruptions: v.array(interruptionSchema),
-  stretch: v.optional(v.object({ when: v.string(), rttMs: amount })),
 });
 
 const assumptionSchema = v.object({
