@@ -16,13 +16,13 @@ const INPUTS = [
 ];
 /** Lists the installed packages. Only its content counts, since npm may rewrite it unchanged. */
 const PACKAGES = join(ROOT, "node_modules/.package-lock.json");
-/** Written after the build. */
+/** Written after the build, as are the ignore files of the package. */
 const NOT_BUILT = [STAMP, join(ROOT, "dist/COMMIT")];
 
 /** Every write changes a file's ctime, even one that keeps its size and restores its mtime. */
 function describeFiles(path) {
   const stats = statSync(path, { throwIfNoEntry: false });
-  if (stats === undefined || NOT_BUILT.includes(path)) return [];
+  if (stats === undefined || NOT_BUILT.includes(path) || path.endsWith(".npmignore")) return [];
   if (!stats.isDirectory()) return [`${path} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`];
   return readdirSync(path).flatMap((name) => describeFiles(join(path, name)));
 }
