@@ -71,6 +71,7 @@ const PROGRAMS = {
   host: "node/main.js",
   "machine-worker": "node/io/shared/machine/machine-worker.js",
   workload: "harness/workload/main.js",
+  "compose-agent": "harness/bed/compose/agent/main.js",
   holder: "harness/bed/containers/holder/main.js",
   proxy: "harness/bed/proxy/embedded/main.js",
 };
@@ -79,6 +80,7 @@ const PROGRAMS = {
 const HARNESS = "bin/harness";
 const HARNESS_ENTRIES = {
   cli: "chaos/cli/main.js",
+  controller: "chaos/cli/compose-worker.js",
   api: "chaos/index.js",
   worker: "chaos/experiments/batch/worker.js",
 };

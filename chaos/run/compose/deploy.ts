@@ -2,11 +2,11 @@
  * Creates and starts the throwaway Compose project of a session: the cluster, and with requests the
  * user's application around it.
  */
+import { runImage } from "../../../harness/bed/compose/image-tag.ts";
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import {
   CLIENT_PORT,
   CONTROLLER,
-  runImage,
   shippedPath,
   shippedRunFile,
   withRunVariables,
@@ -68,9 +68,6 @@ export interface Deployed {
 }
 
 const PROGRESS_EVERY_MS = 8_000;
-
-/** Each image is built once per process; Docker's cache makes later builds quick. */
-const built = new Set<string>();
 
 /** Reports a long wait at intervals. */
 export async function withProgress<Value>(
@@ -162,10 +159,10 @@ async function buildImage(
   { file, image }: { readonly file: string; readonly image: string },
   { onProgress }: ProjectContext,
 ): Promise<void> {
-  if (built.has(image)) return;
+  // Even a cached build asks the registry for the base image.
+  if ((await project.attempt(["docker", "image", "inspect", image])).isOk) return;
   onProgress("building the image (a minute or two the first time)");
   await project.compose(file, "build", CONTROLLER);
-  built.add(image);
 }
 
 async function startAlone(

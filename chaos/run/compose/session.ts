@@ -22,7 +22,7 @@ import { traitsOf } from "../../../harness/workload/traits.ts";
 import { type Deployed, deploy, type ProjectContext, withProgress } from "./deploy.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
 
-const WORKER = ["node", "/app/dist/chaos/cli/compose-worker.js"];
+const WORKER = ["node", "/app/dist/bin/harness/controller.js"];
 
 export interface Session<Calls extends object = WorkerCalls> {
   readonly worker: BirpcReturn<Calls, CallerCalls>;

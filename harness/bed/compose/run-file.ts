@@ -2,12 +2,12 @@
  * Adapts Faultline's own docker-compose.yml to one run of `--bed compose`. The run's worker takes
  * the place of the live controller.
  */
-import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import type { Env } from "../../docker/file/deployment.ts";
 import { packageRoot } from "../../support/package-paths.ts";
+import { runImage } from "./image-tag.ts";
 
 type Services = Readonly<Record<string, object>>;
 
@@ -17,12 +17,6 @@ export const CONTROLLER = "controller";
 
 export function shippedPath(): string {
   return join(packageRoot(), "docker-compose.yml");
-}
-
-/** The image's tag differs for each copy of Faultline. */
-export function runImage(): string {
-  const tag = createHash("sha256").update(packageRoot()).digest("hex").slice(0, 12);
-  return `localhost/faultline:${tag}`;
 }
 
 /** Port 0 lets Docker choose, so that parallel projects do not collide. */
