@@ -1,3 +1,6 @@
+# Set to debian:12-slim for compose services at Level 3, which need its QEMU and its kernel.
+ARG EMULATOR_BASE
+
 FROM node:24-slim AS build
 WORKDIR /app
 # A mirror of the npm registry. npm ignores an empty value.
@@ -17,6 +20,11 @@ RUN if [ -f package-lock.json ]; then npm run build; fi \
  && find dist node_modules -type f \( -name '*.map' -o -name '*.ts' \) -delete \
  && chmod -R a+rX package.json LICENSE dist node_modules
 
+FROM ${EMULATOR_BASE:-node:24-slim} AS emulator
+ARG EMULATOR_BASE
+COPY --from=build /app/dist/harness/systems/compose-guest/scripts/vm/collect.sh /
+RUN mkdir /vm && if [ -n "$EMULATOR_BASE" ]; then bash /collect.sh /vm; fi
+
 FROM node:24-slim
 # Set for a cluster that protects compose services. Its hosts mount the mirrored volume, and run them.
 ARG MOUNT_TOOLS
@@ -24,6 +32,7 @@ RUN if [ -n "$MOUNT_TOOLS" ] && ! command -v crun; then \
       apt-get update \
    && apt-get install -y --no-install-recommends busybox-static crun dnsmasq-base e2fsprogs iptables libnbd-bin \
    && rm -rf /var/lib/apt/lists; fi
+COPY --from=emulator /vm /opt/faultline-vm
 COPY --from=build /app/package.json /app/LICENSE /app/
 COPY --from=build /app/node_modules /app/node_modules
 COPY --from=build /app/dist /app/dist

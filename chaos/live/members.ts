@@ -9,13 +9,19 @@ const TROUBLE: readonly MemberStatus["state"][] = ["unhealthy", "restarting", "e
 const HINT =
   "Read its lines in `docker compose logs host-a host-b`. A member that has exited starts again at the guest's next boot.";
 
+/** Stands for both hosts at Level 3, where the members keep their state through a takeover. */
+const IN_VM = "vm";
+
 /** A compose guest is its cluster's only VM. */
 const membersByHost = eventFold(
   () => new Map<string, Map<string, MemberStatus>>(),
   (hosts, event) => {
+    if (isEvent(event, "guest") && event.isCheckpointed === true)
+      hosts.set(IN_VM, hosts.get(IN_VM) ?? new Map<string, MemberStatus>());
     if (event.what === "guest-mounted") hosts.delete(event.source);
     if (!isEvent(event, "guest-member") || event.state === "listening") return hosts;
-    const { member: name, state, status, source } = event;
+    const { member: name, state, status } = event;
+    const source = hosts.has(IN_VM) ? IN_VM : event.source;
     const members = hosts.get(source) ?? new Map<string, MemberStatus>();
     const isRecreated = state === "recreated" || members.get(name)?.isRecreated === true;
     members.set(name, {
@@ -31,8 +37,9 @@ const membersByHost = eventFold(
 export function withMembers(vm: VmStatus, rig: EventSource): VmStatus {
   const hosts = membersByHost(rig);
   const latest = [...hosts.values()].at(-1);
-  if (latest === undefined) return vm;
-  const running = hosts.get(`host ${vm.active}`);
+  if (latest === undefined || latest.size === 0) return vm;
+  const running =
+    vm.active === null ? undefined : (hosts.get(IN_VM) ?? hosts.get(`host ${vm.active}`));
   const stopped = [...latest.keys()].map((name): MemberStatus => ({ name, state: "stopped" }));
   return { ...vm, members: running === undefined ? stopped : [...running.values()] };
 }

@@ -8,7 +8,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { isNative } from "../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { guestAtLevel, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { limitFor } from "./expectations-schema.ts";
 import { withLoad } from "./load.ts";
@@ -74,7 +74,7 @@ function withGuest(plan: Plan, { guest, option }: RunSettings): Plan {
   const configured = parseSystem({ ...plan.topology, ...choice, options });
   const topology = withGuestDefaults(
     { ...plan.topology, ...configured, memoryPages, volumeBlocks },
-    choice,
+    { ...choice, level: plan.topology.level },
   );
   const definition = guestOf(topology);
   requireFeatures(definition, topology);
@@ -85,10 +85,10 @@ function withGuest(plan: Plan, { guest, option }: RunSettings): Plan {
 /** A random plan's times suit the default guest, with its small volume and its cheap client. */
 function atNativePace(plan: Plan): Plan {
   const { workload, topology } = plan;
-  const { probePeriodMs = workload.probePeriodMs, clientTimeoutMs } = guestOf(topology);
+  const { probePeriodMs = workload.probePeriodMs, clientTimeoutMs } = guestAtLevel(topology);
   const spec = {
     ...workload.spec,
-    thinkMs: Math.max(workload.spec.thinkMs, guestOf(topology).thinkMs ?? 0),
+    thinkMs: Math.max(workload.spec.thinkMs, guestAtLevel(topology).thinkMs ?? 0),
     ...(clientTimeoutMs !== undefined && { timeoutMs: clientTimeoutMs }),
   };
   const steps = plan.steps.map((step) => {

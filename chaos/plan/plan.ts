@@ -166,7 +166,10 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     seed,
     bed,
     topology,
-    workload: sharedByVms(loadOf(scenario, options, clientSitesOf(scenario, topology)), topology),
+    workload: sharedByVms(
+      loadOf({ ...scenario, level: topology.level }, options, clientSitesOf(scenario, topology)),
+      topology,
+    ),
     ...stepsOf(scenario, seed),
     ...(!scenario.swarm && { stepsDigest: stepsDigestOf(scenario) }),
     converge: scenario.converge,
@@ -225,14 +228,22 @@ export function sharedByVms<Load extends { readonly probePeriodMs: number }>(
 }
 
 function loadOf(
-  { clients, calmMs, workload, swarm, system, guest }: Scenario,
+  { clients, calmMs, workload, swarm, system, guest, level }: Scenario,
   options: PlanOptions,
   sites: readonly SiteName[],
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
   const { count, thinkMs, idle = 0, keys } = clients;
-  const load = workloadFor(name, { bed, seed, clients: { sites, keys }, swarm, system, guest });
+  const load = workloadFor(name, {
+    bed,
+    seed,
+    clients: { sites, keys },
+    swarm,
+    system,
+    guest,
+    level,
+  });
   // A scenario that sets the baseline's length wants fixed times.
   const spec = calmMs === undefined ? load.spec : withoutBurst(load.spec);
   const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;

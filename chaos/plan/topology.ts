@@ -13,7 +13,11 @@ import { duration, wholeNumber } from "../../harness/support/input/quantities.ts
 import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { moduleOf } from "../../harness/systems/vm/guests/guest.ts";
-import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import {
+  guestAtLevel,
+  guestOf,
+  type LevelChoice,
+} from "../../harness/systems/vm/guests/registry.ts";
 import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
@@ -110,7 +114,7 @@ export function clusterSpec(
   const hasApplicationAtB =
     guestOf(system).hasApplication === true && applicationSiteOf(system) === "b";
   const spec: ClusterSpec = admitVms({
-    ...withGuestDefaults(topology, system),
+    ...withGuestDefaults(topology, { ...system, level }),
     ...(hasApplicationAtB && { switches: "two" as const }),
     ...parseSystem(system),
     seed,
@@ -131,9 +135,9 @@ export function clusterSpec(
 
 export function withGuestDefaults<Fields extends Geography & { volumeBlocks?: number | undefined }>(
   topology: Fields,
-  choice: GuestChoice,
+  choice: LevelChoice,
 ): Fields & { readonly volumeBlocks: number } {
-  const { volumeBlocks = VOLUME_BLOCKS, failureTimeout = 0 } = guestOf(choice).defaults ?? {};
+  const { volumeBlocks = VOLUME_BLOCKS, failureTimeout = 0 } = guestAtLevel(choice).defaults ?? {};
   const isLeftOut = (topology.failureTimeout ?? topology.lease) === undefined;
   return {
     ...topology,

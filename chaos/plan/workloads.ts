@@ -10,7 +10,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import type { Burst } from "../../harness/rig/client.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { guestAtLevel, type LevelChoice } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { workloadOf } from "../../harness/workload/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
@@ -116,11 +116,12 @@ const SERVER_SWARM_PROBE = 20;
  */
 export function workloadFor(
   name: string,
-  of: Target & {
-    readonly seed: number;
-    readonly clients: Required<Pick<WorkloadSpec, "sites" | "keys">>;
-    readonly swarm: boolean;
-  },
+  of: Target &
+    LevelChoice & {
+      readonly seed: number;
+      readonly clients: Required<Pick<WorkloadSpec, "sites" | "keys">>;
+      readonly swarm: boolean;
+    },
 ): {
   readonly spec: Omit<
     WorkloadSpec,
@@ -143,10 +144,10 @@ export function workloadFor(
   const thinkMs = Math.max(
     shape.thinkMs ?? (SHAPES.has(name) && isRealWasm(of) ? PACED_THINK_MS : bed.thinkMs),
     isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
-    SHAPES.has(name) ? (guestOf(of).thinkMs ?? 0) : 0,
+    SHAPES.has(name) ? (guestAtLevel(of).thinkMs ?? 0) : 0,
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
-  const { clientTimeoutMs: timeoutMs } = guestOf(of);
+  const { clientTimeoutMs: timeoutMs } = guestAtLevel(of);
   // A user's requests may cost money or meet a rate limit, so they never exceed their rate.
   const isWarmed = !shape.isBrief && !isSimulated(of.bed) && !of.swarm && !traits.replacesProbe;
   const spec = {
@@ -166,7 +167,7 @@ export function workloadFor(
     afterServiceMs,
     probePeriodMs: isSeldom
       ? SWARM_PROBE
-      : (guestOf(of).probePeriodMs ?? systemOf(of).servers?.probePeriodMs ?? probePeriodMs),
+      : (guestAtLevel(of).probePeriodMs ?? systemOf(of).servers?.probePeriodMs ?? probePeriodMs),
   };
 }
 

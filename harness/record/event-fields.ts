@@ -150,6 +150,8 @@ interface HarnessEvents {
   };
   /** The services around a protected one, and their site. That is null if they were not started. */
   application: { services: readonly string[]; site: "a" | "b" | null };
+  /** A checkpointed VM has called this name or address outside itself, and was refused. */
+  "guest-outgoing": { target: string };
   /**
    * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
    * `status` is that of its exit.

@@ -41,7 +41,7 @@ export const INSTALLED = "installed";
 export const LOOP_LINK = `${ROOT}/loop`;
 const FLUSH_PIPE = `${ROOT}/.flush`;
 const NOBODY = 65_534;
-const AS_ROOT = ["--reuid=0", "--regid=0", "--clear-groups", "--inh-caps=-all"];
+export const AS_ROOT = ["--reuid=0", "--regid=0", "--clear-groups", "--inh-caps=-all"];
 
 export interface SandboxProgram {
   /** Runs once on a new file system. If it is interrupted, it runs again in an empty folder. */

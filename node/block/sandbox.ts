@@ -6,7 +6,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Server } from "node:net";
 import { createInterface } from "node:readline";
-import type { Duplex, Readable, Writable } from "node:stream";
+import type { Duplex, Writable } from "node:stream";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
 
@@ -46,6 +46,8 @@ export interface Sandbox {
   finishInstall?(done: () => void): void;
   /** Writes back what an isolated program has not synced. */
   flush?(done: () => void): void;
+  /** Asks the supervisor of a compose guest to end a set-up. */
+  stopMembers?(): void;
   /** Stops or continues every process. */
   setFrozen(isFrozen: boolean): void;
   /** Disconnects the device, then kills every process. Their page cache is lost. */
@@ -109,7 +111,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   }) as ChildProcessWithoutNullStreams;
   // Node's pipes are socket pairs, so fd 3 carries both directions.
   const disk = child.stdio[3] as Duplex;
-  const reports = child.stdio[4] as Readable;
+  const reports = child.stdio[4] as Duplex;
   let how = "the sandbox ended";
   let hasExitStatus = false;
   let isPowerCut = false;
@@ -125,16 +127,18 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   for (const input of [child.stdout, child.stderr]) {
     createInterface({ input }).on("line", (line) => isPowerCut || options.onOutput(line));
   }
-  createInterface({ input: reports }).on("line", (line) => {
-    if (line === "mounted") return options.onMounted();
-    if (line === "installing" || line === "flushed") return install[line]();
-    if (line === "open") return relay?.onOpen();
-    if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
-    if (!line.startsWith("exit")) return options.onReport?.(line);
-    hasExitStatus = true;
-    how = line.replace("exit", "exit status");
-    return void child.stdin.destroy();
-  });
+  createInterface({ input: reports })
+    .on("error", end)
+    .on("line", (line) => {
+      if (line === "mounted") return options.onMounted();
+      if (line === "installing" || line === "flushed") return install[line]();
+      if (line === "open") return relay?.onOpen();
+      if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
+      if (!line.startsWith("exit")) return options.onReport?.(line);
+      hasExitStatus = true;
+      how = line.replace("exit", "exit status");
+      return void child.stdin.destroy();
+    });
   return {
     ended: new Promise((resolve) => {
       child.once("close", () => {
@@ -145,6 +149,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     }),
     finishInstall: install.finish,
     flush: install.flush,
+    stopMembers: () => void reports.write("stop\n"),
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)
         child.stdin.write(isWanted ? "STOP\n" : "CONT\n");

@@ -19,7 +19,7 @@ import type {
   Timers,
 } from "../ports/machine-client.ts";
 import { type Emulator, Feeder, type FeederOptions } from "./feeder.ts";
-import type { Checkpoint } from "./pieces.ts";
+import { type Checkpoint, isShutdown } from "./pieces.ts";
 import { Replica } from "./replica.ts";
 
 export interface EmulatorBoot {
@@ -42,6 +42,12 @@ export interface Emulators {
   keepSpare?(): void;
   dropSpare?(): void;
 }
+
+/**
+ * What this host is to a guest that serves: its standby, or its active host with or without one.
+ * `none` once a shutdown is on this host's disk.
+ */
+export type GuestRole = "none" | "standby" | "protected" | "unprotected";
 
 interface Options extends MachineCallbacks {
   readonly spec: Pick<MachineSpec, "volumes" | "isEachSummed">;
@@ -69,6 +75,7 @@ export class CheckpointClient implements MachineClient {
   #running: Running | null = null;
   #cancelBoot: (() => void) | undefined;
   #isHeld = false;
+  #host: ObservedHost | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -76,6 +83,16 @@ export class CheckpointClient implements MachineClient {
 
   get isPaused(): boolean {
     return this.#running !== null && this.#running.paused !== null;
+  }
+
+  get role(): GuestRole {
+    const host = this.#host;
+    if (this.#running === null || host === null) return "none";
+    const { phase, lastWrite } = this.#running.replica.registers;
+    const isSettling = isShutdown(phase) && (!host.running || host.completed < lastWrite);
+    if (phase !== "serving" && !isSettling) return "none";
+    if (!host.running) return "standby";
+    return host.lockstep?.isOn === true ? "protected" : "unprotected";
   }
 
   start(vmBoot: VmBoot, _blocks: readonly BootBlock[], delay: Milliseconds): void {
@@ -105,6 +122,7 @@ export class CheckpointClient implements MachineClient {
   }
 
   observe(host: ObservedHost, now: Instant): void {
+    this.#host = host;
     if (this.#running === null) return;
     this.#running.feeder.isHeld = this.#isHeld;
     this.#running.feeder.observe(host, now);

@@ -16,11 +16,14 @@ const FULL = /no space left on device/i;
 const UNCAUGHT = /^([\w.]*(Error|Exception)\b|panic:|fatal error:|Caused by:|thread .* panicked)/;
 /** Linux gives no other sign that a reset follows a crash. */
 const PANIC = /Kernel panic - not syncing/;
+/** A VM's kernel writes these to the console, after its time. */
+const NO_MEMORY = /^\[ *[\d.]+\] (Out of memory|Kernel panic.*(deadlocked on|Out of) memory)/;
 /** An error that is followed by more lines than this did not end the program. */
 const TRACE_LINES_MAX = 100;
 
 export class ProgramLog {
   isVolumeFull = false;
+  isOutOfMemory = false;
   readonly #file: string;
   readonly #secrets: readonly RegExp[];
   readonly #last: string[] = [];
@@ -53,6 +56,7 @@ export class ProgramLog {
   add(output: string): void {
     const line = hideMatches(output, this.#secrets);
     this.isVolumeFull ||= FULL.test(output);
+    this.isOutOfMemory ||= NO_MEMORY.test(output);
     if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > TRACE_LINES_MAX)
       this.#last.shift();
     try {

@@ -31,7 +31,13 @@ export interface Exit {
 export interface SupervisorOptions {
   readonly file: Pick<
     NativeFile,
-    "name" | "logFile" | "secretsFile" | "imageBytes" | "startMs" | "waitsForProgress"
+    | "name"
+    | "logFile"
+    | "secretsFile"
+    | "imageBytes"
+    | "isContainer"
+    | "startMs"
+    | "waitsForProgress"
   >;
   readonly volumeBytes: number;
   /** How often the VM has rebooted or been powered on since it last served. */
@@ -50,6 +56,7 @@ const TICK_MS = 250;
 const REPORT_MS = { progressing: 5_000, idle: 30_000 } as const;
 /** A set-up reboots a few times. A VM that has not served after this many reboots is in a loop. */
 export const REBOOTS_MAX = 25;
+const OUT_OF_MEMORY = "the VM ran out of memory. Raise the option memoryMB";
 const MIB = 1_024 * 1_024;
 
 export class Supervisor {
@@ -112,7 +119,10 @@ export class Supervisor {
 
   takeOutput(line: string): void {
     const wasFull = this.#log.isVolumeFull;
+    const wasOutOfMemory = this.#isOutOfMemory;
     this.#log.add(line);
+    if (this.#isOutOfMemory && !wasOutOfMemory)
+      this.#options.report("alert", { code: "guest-out-of-memory", detail: OUT_OF_MEMORY });
     if (this.#phase !== "serving") this.#progress.printed(this.#log.lastLine);
     if (this.#log.isVolumeFull && !wasFull)
       this.#options.report("alert", { code: "volume-full", detail: this.#fullVolume });
@@ -150,7 +160,12 @@ export class Supervisor {
   }
 
   get #isImage(): boolean {
-    return this.#options.file.imageBytes !== undefined;
+    const { imageBytes, isContainer } = this.#options.file;
+    return imageBytes !== undefined && isContainer !== true;
+  }
+
+  get #isOutOfMemory(): boolean {
+    return this.#options.file.imageBytes !== undefined && this.#log.isOutOfMemory;
   }
 
   get #fullVolume(): string {
@@ -208,7 +223,8 @@ export class Supervisor {
   }
 
   #explained(what: string): string {
-    const why = this.#log.isVolumeFull ? this.#fullVolume : this.#log.tail;
+    const output = this.#isOutOfMemory ? OUT_OF_MEMORY : this.#log.tail;
+    const why = this.#log.isVolumeFull ? this.#fullVolume : output;
     return `${this.#options.file.name} ${what}${why === "" ? "" : `: ${why}`}`;
   }
 }

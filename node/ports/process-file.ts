@@ -84,7 +84,14 @@ const isolation = v.object({
   relay: words,
 });
 
-const checkpoints = v.object({ memoryBytes: positive, guestPort: endpoint.entries.port });
+/** A compose guest's TCP ports after the first. */
+const otherPorts = v.optional(v.array(endpoint.entries.port));
+
+const checkpoints = v.object({
+  memoryBytes: positive,
+  guestPort: endpoint.entries.port,
+  otherPorts,
+});
 
 /** An unmodified program that a host runs on the mirrored volume, in place of a `.wasm`. */
 const native = v.object({
@@ -93,11 +100,11 @@ const native = v.object({
   /** Set for a VM's image: nothing is mounted, and both commands get the disk as NBD on fd 3. */
   imageBytes: v.optional(positive),
   /**
-   * Set for an image that is replicated by checkpoints (node/qemu). `command` then leaves out its
+   * Set for a VM that is replicated by checkpoints (node/qemu). `command` then leaves out its
    * network backend, and nothing listens on `listen`.
    */
   checkpoints: v.optional(checkpoints),
-  /** Runs once on a new volume. */
+  /** Runs once on a new volume. For a compose guest, it runs before each boot of a VM. */
   install: v.optional(words),
   command: words,
   /** Its PATH. */
@@ -207,8 +214,6 @@ const dialled = v.object({ id: name, dial: endpoint });
 const guestRoute = v.object({
   /** Where hosts send route leases, their permission to forward clients; not through a proxy. */
   leases: endpoint,
-  /** The switch also forwards each of these ports, to the same port of the guest. */
-  otherPorts: v.optional(v.array(endpoint.entries.port)),
   /**
    * For each link, a connection from the switch to itself that times client packets. `dial` is a
    * proxy that has the link's delays and cuts, and leads back to `listen`.
@@ -303,6 +308,8 @@ export const FileSchema = v.variant("role", [
     listen: endpoint,
     /** The VMs' client-facing addresses at this site. */
     vms: v.array(v.object({ vm: name, client: endpoint })),
+    /** The switch also forwards each of these, to the same port of the guest. */
+    otherPorts,
     /** Present if the guest is native. */
     guestRoute: v.optional(guestRoute),
   }),

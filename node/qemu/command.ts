@@ -10,6 +10,7 @@
  * and ends when its stdin closes. The kernel then removes everything, also after SIGKILL.
  */
 import { monitorFlags } from "../block/qemu-monitor.ts";
+import { AS_ROOT } from "../block/sandbox-script.ts";
 import { line, quote } from "../block/shell.ts";
 
 /** The sockets that the command inherits. */
@@ -21,6 +22,9 @@ export const FD = {
   memory: 7,
   sync: 8,
   exit: 9,
+  /** Only a compose guest uses these: the output of its members, and its supervisor's reports. */
+  output: 10,
+  reports: 11,
 } as const;
 
 const ROOT = "/dev/shm";
@@ -43,13 +47,16 @@ const SYNC = `use strict; use IO::Handle; $| = 1; undef $/;
 /**
  * @param qemu boots the image from fd 3, and has a network card on the undefined backend `net`
  * @param isResumed QEMU waits for a device state instead of booting
+ * @param isContainer it is a compose guest's, whose host may become root
  */
 export function checkpointCommand(
   qemu: readonly string[],
   memoryBytes: number,
   isResumed: boolean,
+  isContainer = false,
 ): readonly [string, ...string[]] {
-  const isRoot = process.getuid?.() === 0;
+  const channels = isContainer ? (["output", "reports"] as const) : [];
+  const isRoot = isContainer || process.getuid?.() === 0;
   const flags = [
     ...[
       "-object",
@@ -59,6 +66,7 @@ export function checkpointCommand(
     ...["-machine", "memory-backend=ram,suppress-vmdesc=on"],
     ...["-global", "migration.send-configuration=off"],
     ...["-netdev", `socket,id=net,fd=${FD.network}`],
+    ...channels.flatMap((name) => ["-chardev", `socket,id=${name},fd=${FD[name]}`]),
     ...monitorFlags(FD.monitor),
     ...(isResumed ? ["-incoming", "defer"] : []),
   ];
@@ -75,5 +83,6 @@ export function checkpointCommand(
     echo $? >&${FD.exit}; } &
     read -r _`;
   const spaces = ["--mount", "--pid", "--mount-proc", "--fork", "--kill-child"];
+  if (isContainer) return ["setpriv", ...AS_ROOT, "unshare", ...spaces, "sh", "-c", script];
   return ["unshare", ...(isRoot ? [] : ["--map-root-user"]), ...spaces, "sh", "-c", script];
 }

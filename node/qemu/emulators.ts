@@ -13,6 +13,7 @@ export class QemuEmulators implements Emulators {
   readonly #file: CheckpointedFile;
   readonly #report: Report;
   #spare: QemuProcess | null = null;
+  #runner: Runner | null = null;
 
   constructor(file: CheckpointedFile, report: Report) {
     this.pages = pagesFor(file.checkpoints.memoryBytes);
@@ -22,7 +23,13 @@ export class QemuEmulators implements Emulators {
 
   start(boot: EmulatorBoot): Runner {
     const takeSpare = (): QemuProcess => this.#takeSpare();
-    return new Runner({ ...boot, file: this.#file, report: this.#report, takeSpare });
+    this.#runner = new Runner({ ...boot, file: this.#file, report: this.#report, takeSpare });
+    return this.#runner;
+  }
+
+  /** Shuts a compose guest down, if it runs here. */
+  stopMembers(): void {
+    this.#runner?.stopMembers();
   }
 
   reportPower(state: Shutdown | "on"): void {
@@ -38,6 +45,8 @@ export class QemuEmulators implements Emulators {
   }
 
   dropSpare(): void {
+    // It would keep its replica's memory.
+    this.#runner = null;
     this.#spare?.kill();
     this.#spare = null;
   }

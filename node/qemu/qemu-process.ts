@@ -23,6 +23,7 @@ export interface QemuOwner {
   readonly disk: NbdDevice;
   readonly onFrames: (frames: readonly Buffer[]) => void;
   readonly onOutput: (line: string) => void;
+  readonly onReport: (line: string) => void;
   /** Called after the last output. */
   readonly onExit: (exit: Exit) => void;
 }
@@ -42,9 +43,10 @@ export class QemuProcess {
       file.command,
       file.checkpoints.memoryBytes,
       isResumed,
+      file.isContainer,
     );
     const env = { PATH: file.path, LC_ALL: "C.UTF-8" };
-    const stdio = Array.from({ length: FD.exit + 1 }, () => "pipe" as const);
+    const stdio = Array.from({ length: FD.reports + 1 }, () => "pipe" as const);
     this.#child = spawn(program, words, { cwd: "/", env, stdio });
     for (const socket of this.#child.stdio) socket?.on("error", () => undefined);
     this.monitor = new Monitor(this.#socket(FD.monitor));
@@ -84,6 +86,11 @@ export class QemuProcess {
     if (records.length > 0) this.#socket(FD.network).write(Buffer.concat(records));
   }
 
+  /** Asks a compose guest to stop its members. It then reboots. */
+  stopMembers(): void {
+    this.#socket(FD.reports).write("stop\n");
+  }
+
   kill(): void {
     this.owner = null;
     for (const socket of this.#child.stdio) socket?.destroy();
@@ -94,12 +101,17 @@ export class QemuProcess {
     return this.#child.stdio[fd] as Duplex;
   }
 
+  #readLines(fd: number, take: (line: string) => void): void {
+    createInterface({ input: this.#socket(fd) })
+      .on("line", take)
+      .on("error", () => undefined);
+  }
+
   #watchExit(): void {
     let reported: number | null = null;
-    for (const input of [this.#socket(1), this.#socket(2)])
-      createInterface({ input }).on("line", (line) =>
-        this.owner?.onOutput(stripVTControlCharacters(line)),
-      );
+    for (const fd of [1, 2, FD.output])
+      this.#readLines(fd, (line) => this.owner?.onOutput(stripVTControlCharacters(line)));
+    this.#readLines(FD.reports, (line) => this.owner?.onReport(line));
     this.#socket(FD.exit).once("data", (status: Buffer) => {
       reported = Number(status.toString());
       this.isUnused = false;

@@ -19,6 +19,7 @@ import type { VolumeShape } from "../core/machine/entry.ts";
 import { type Exit, type Report, Supervisor } from "../native/supervisor.ts";
 import type { StoredVolume } from "../native/volume.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
+import { ComposeBoot } from "./compose-boot.ts";
 import { installImage } from "./install.ts";
 import { type CheckpointCost, CheckpointMeter } from "./meter.ts";
 import { GuestLink } from "./network/guest-link.ts";
@@ -54,6 +55,7 @@ export class Runner implements Emulator {
   readonly #disk: WorkingDisk;
   readonly #link: GuestLink;
   readonly #supervisor: Supervisor;
+  readonly #compose: ComposeBoot | null;
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS);
   #state: State = "preparing";
   #qemu: QemuProcess | null = null;
@@ -84,7 +86,10 @@ export class Runner implements Emulator {
       reboots,
       report,
       fail,
+      waitsFor: () => `waiting for ${this.#compose?.awaited}`,
+      whyNotReady: () => `because it was waiting for ${this.#compose?.awaited}`,
     });
+    this.#compose = file.isContainer ? new ComposeBoot(file, this.#supervisor, report) : null;
     this.#memory = new WorkingMemory(replica.memory);
     this.#disk = this.#openDisk();
     const saved =
@@ -92,7 +97,8 @@ export class Runner implements Emulator {
     this.#probe = saved === null ? new StartProbe(file) : null;
     this.#link = new GuestLink(
       {
-        guestPort: file.checkpoints.guestPort,
+        ...file.checkpoints,
+        onRefused: (target) => report("guest-outgoing", { target }),
         streams: () => this.#probe?.streams ?? streams,
         send: (frames) => this.#qemu?.transmit(frames),
       },
@@ -118,6 +124,10 @@ export class Runner implements Emulator {
     this.#supervisor.stop();
     clearInterval(this.#ticker);
     this.#qemu?.kill();
+  }
+
+  stopMembers(): void {
+    if (this.#state === "running" || this.#state === "paused") this.#qemu?.stopMembers();
   }
 
   #openDisk(): WorkingDisk {
@@ -155,7 +165,8 @@ export class Runner implements Emulator {
     const { file } = this.#options;
     let isInstalled = false;
     const install = async (): Promise<void> => {
-      await installImage(file, this.#disk.volume, this.#supervisor);
+      const { volume } = this.#disk;
+      await (this.#compose?.setUp(volume) ?? installImage(file, volume, this.#supervisor));
       isInstalled = true;
       this.#wake();
     };
@@ -177,7 +188,8 @@ export class Runner implements Emulator {
       disk: this.#supervisor.watch(this.#disk.volume),
       onFrames: (frames) => this.#receive(frames),
       onOutput: (line) => this.#supervisor.takeOutput(line),
-      onExit: (exit) => this.#spawn(this.#takeExit(exit)),
+      onReport: (line) => this.#compose?.take(line),
+      onExit: (exit) => this.#spawn(this.#takeExit(this.#compose?.interpret(exit) ?? exit)),
     };
     return qemu;
   }
@@ -327,7 +339,7 @@ export class Runner implements Emulator {
     if ((this.#silence?.durationMs ?? 0) >= HANG_MS)
       this.#supervisor.fail(`hangs: QEMU has not answered for ${HANG_MS / 1_000} s`);
     this.#followProbe();
-    this.#probe?.tick(TICK_MS);
+    if (this.#compose?.isReady !== false) this.#probe?.tick(TICK_MS);
     if (this.#supervisor.phase === "booting") this.#link.tcp.retryHandshakes();
     this.takeInput();
   }

@@ -51,11 +51,12 @@ function addInit(program: Command, shell: Shell): void {
       onlyGuest,
     )
     .option("--option <name=value>", "its protocol and port: client=postgres://vm:5433", addOption)
+    .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")
     .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
     .option(SITE[0], "with --guest: move the application to site b: b=all", SITE[2])
     .action(async (folder, flags) => {
-      const { system, guest, option, workload, site } = flags;
-      if ((guest ?? option ?? workload ?? site) !== undefined) {
+      const { system, guest, option, workload, site, level } = flags;
+      if ((guest ?? option ?? workload ?? site ?? level) !== undefined) {
         const { protectCommand } = await import("./init/protect.ts");
         await protectCommand(folder, flags, shell);
         return;

@@ -46,6 +46,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "blocks-repaired": DAMAGE_HINT,
   "bad-metadata": DAMAGE_HINT,
   "no-good-copy": "Repair the disk that has the current copy, or restore a backup.",
+  "guest-out-of-memory": "Start the cluster again with a higher --option memoryMB.",
   "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",

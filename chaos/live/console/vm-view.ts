@@ -24,9 +24,7 @@ export function vmItems(
   guest: GuestDefinition,
 ): readonly VmItem[] {
   const levels: typeof LEVELS =
-    guest.kind === "image" && guest.checkpoints !== undefined
-      ? { ...LEVELS, 3: "checkpoints" }
-      : LEVELS;
+    guest.checkpoints !== undefined ? { ...LEVELS, 3: "checkpoints" } : LEVELS;
   const isSupported = ({ label }: Action): boolean =>
     !(label === "Migrate"
       ? "migrate" in guest.refusedSteps

@@ -32,7 +32,7 @@ import {
   limitsOfApplication,
   servicesBeside,
 } from "../../../harness/systems/compose-guest/project/application.ts";
-import { WITH_MOUNT_TOOLS } from "../../../harness/systems/compose-guest/project/cluster-file.ts";
+import { imageSuffixOf } from "../../../harness/systems/compose-guest/project/cluster-file.ts";
 import { ROOTS_VOLUME } from "../../../harness/systems/compose-guest/project/hand-over.ts";
 import {
   applicationRunFile,
@@ -41,6 +41,7 @@ import {
 import {
   type ComposeGuest,
   chooseMembers,
+  levelOf,
 } from "../../../harness/systems/compose-guest/read/members.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
@@ -97,7 +98,7 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
     const alone = { file: shippedRunFile(), image: runImage(), clientPort: CLIENT_PORT };
     return inProject(origin, context, (project) => startAlone(project, alone, spec, context));
   }
-  const chosen = chooseMembers(source, spec.options);
+  const chosen = chooseMembers(source, spec.options, levelOf(spec));
   const services = servicesBeside(chosen);
   const startsApplication = traitsOf(context.workload).replacesProbe;
   const guest = startsApplication ? chosen : { ...chosen, outside: [] };
@@ -113,7 +114,7 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
   }
   const alone = {
     file: guestRunFile(guest, ports),
-    image: runImage() + WITH_MOUNT_TOOLS,
+    image: runImage() + imageSuffixOf(guest),
     clientPort: ports.outline.ports[0] ?? 0,
   };
   const started = inProject({ ...guest, files: [guest.file] }, context, async (project) => {
@@ -194,7 +195,7 @@ async function startWithApplication(
       site,
       copy: isolate({ project, copies }),
     });
-  const image = runImage() + WITH_MOUNT_TOOLS;
+  const image = runImage() + imageSuffixOf(guest);
   await buildImage(project, { file: fileWith([]), image }, context);
   onProgress(`creating a copy of ${stack.name} as the project ${project.name}`);
   const isShared = await engineHas(project.folder, { project, image });

@@ -19,6 +19,8 @@ type Topology = Geography & LevelChoice & Pick<Plan["topology"], "bootDelayMs" |
 const REDUNDANT_WITHIN_MS = 10_000;
 /** A native guest sends its whole installation to a recovery site, which may be gigabytes. */
 const FIRST_COPY_MS = 1_800_000;
+/** Time to copy a checkpointed VM's memory to the standby. */
+const JOIN_MS = 120_000;
 /** Allowance for handshake, registration, first resync and lockstep join. */
 const START_ROUND_TRIPS = 100;
 /** Time to stop the clients and read every key, without link delay. */
@@ -32,7 +34,7 @@ export function redundantWithinMs(topology: Topology): number {
   const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
   const { claimWait } = timingOf(topology);
   const guest = guestOf(topology);
-  const joinMs = guest.kind === "image" && isCheckpointed(topology) ? guest.joinMs : 0;
+  const joinMs = isCheckpointed(topology) ? JOIN_MS : 0;
   const firstCopyMs = isNative(guest) && topology.dr !== undefined ? FIRST_COPY_MS : 0;
   return (
     Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) +

@@ -22,3 +22,11 @@ export function sessionOf(site: SiteNumber, index: number): SessionId {
 export function homeOf(session: SessionId): SiteNumber {
   return session % SITES;
 }
+
+/**
+ * Which of a VM's `count` TCP ports the session is for. The number carries it, so no frame and no
+ * checkpoint has to. A host's own sessions are negative, and go to the first.
+ */
+export function portIndexOf(session: SessionId, count: number): number {
+  return Math.max(0, Math.floor(session / SITES)) % count;
+}

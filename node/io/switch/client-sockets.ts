@@ -11,7 +11,12 @@ import type { VmId } from "../../core/identity.ts";
 import { unreachable } from "../../core/invariant.ts";
 import type { SessionId } from "../../core/machine/entry.ts";
 import type { SwitchEffect } from "../../core/switch/contract.ts";
-import { SESSIONS_OF_SITE, type SiteNumber, sessionOf } from "../../core/switch/home.ts";
+import {
+  portIndexOf,
+  SESSIONS_OF_SITE,
+  type SiteNumber,
+  sessionOf,
+} from "../../core/switch/home.ts";
 import type { Endpoint } from "../../ports/process-file.ts";
 import { bind } from "../shared/net/handshake-server.ts";
 import { batchEvents, type SwitchInput } from "./client-events.ts";
@@ -44,17 +49,27 @@ export function listenForClients(endpoint: Endpoint, accept: (socket: Socket) =>
   return bind(server, endpoint);
 }
 
+/** Each call returns the next number that stands for this port. */
+function sessionNumbers(site: SiteNumber): (portIndex: number, portCount: number) => SessionId {
+  let next = randomInt(FIRST_SESSION_CHOICES) * FIRST_SESSION_STEP;
+  return (portIndex, portCount) => {
+    for (;;) {
+      const session = sessionOf(site, next);
+      next = (next + 1) % SESSIONS_OF_SITE;
+      if (portIndexOf(session, portCount) === portIndex) return session;
+    }
+  };
+}
+
 export function createClientSockets(site: SiteNumber, step: (input: SwitchInput) => void) {
   const { dispatch, drained } = batchEvents(step);
   const sockets = new Map<SessionId, Socket>();
   /** Sessions that the switch core has paused. */
   const paused = new Set<SessionId>();
-  let next = randomInt(FIRST_SESSION_CHOICES) * FIRST_SESSION_STEP;
+  const nextSession = sessionNumbers(site);
   let isStopped = false;
 
-  function accept(vm: VmId, socket: Socket): void {
-    const session = sessionOf(site, next);
-    next = (next + 1) % SESSIONS_OF_SITE;
+  function accept(vm: VmId, session: SessionId, socket: Socket): void {
     sockets.set(session, socket);
     socket.on("data", (bytes: Buffer) => dispatch({ kind: "client-data", session, bytes }));
     socket.on("end", () => dispatch({ kind: "client-fin", session }));
@@ -71,8 +86,13 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
 
   return {
     /** @throws EndProcess addressTaken when the address cannot be bound */
-    listen: (vm: VmId, endpoint: Endpoint): Promise<void> =>
-      listenForClients(endpoint, (socket) => accept(vm, socket)),
+    async listen(vm: VmId, first: Endpoint, otherPorts: readonly number[] = []): Promise<void> {
+      const ports = [first.port, ...otherPorts];
+      for (const [index, port] of ports.entries())
+        await listenForClients({ ...first, port }, (socket) =>
+          accept(vm, nextSession(index, ports.length), socket),
+        );
+    },
     perform(effect: ClientEffect) {
       const { session } = effect;
       const socket = sockets.get(session);

@@ -75,7 +75,7 @@ export class GuestRoute {
     }
     await this.#acceptLeases();
     await listenForClients(this.#vm.client, (socket) => this.forwarder.accept(socket));
-    for (const port of this.#file.otherPorts ?? []) {
+    for (const port of this.#options.file.otherPorts ?? []) {
       const endpoint = { ...this.#vm.client, port };
       await listenForClients(endpoint, (socket) => this.forwarder.accept(socket, port));
     }

@@ -79,7 +79,7 @@ export function openedBlock(session: SessionId, port: number, origin: number): C
 
 /** What the connections to one guest share. */
 export interface Link {
-  readonly guestPort: number;
+  readonly guestPortOf: (session: SessionId) => number;
   readonly clock: LinkClock;
   readonly ring: ReceiveRing;
   readonly transmit: (segment: Segment) => void;
@@ -215,7 +215,7 @@ export class Connection {
     this.#isAckDue = false;
     this.#link.transmit({
       sourcePort: port,
-      destinationPort: this.#link.guestPort,
+      destinationPort: this.#link.guestPortOf(this.#block.session),
       sequence: (origin + position) >>> 0,
       acknowledged: (guestOrigin + received) >>> 0,
       flags,

@@ -9,13 +9,14 @@ export const GUEST_IP = Buffer.from([10, 0, 2, 15]);
 export const HOST_IP = Buffer.from([10, 0, 2, 2]);
 
 export const ETHER_TYPE = { ip: 0x0800, arp: 0x0806 } as const;
-export const PROTOCOL = { tcp: 6, udp: 17 } as const;
+export const PROTOCOL = { icmp: 1, tcp: 6, udp: 17 } as const;
 export const FLAG = { fin: 1, syn: 2, reset: 4, push: 8, ack: 16 } as const;
 /** The most data in one segment. */
 export const SEGMENT_BYTES = 1_460;
 export const ETHERNET_BYTES = 14;
 const IP_BYTES = 20;
 const TCP_BYTES = 20;
+export const UDP_BYTES = 8;
 export const NO_DATA = new Uint8Array(0);
 const OPTION = { end: 0, pad: 1, segmentSize: 2 } as const;
 const SEGMENT_SIZE_OPTION_BYTES = 4;
@@ -61,7 +62,7 @@ export function refusalOf(segment: Segment): Segment {
 }
 
 /** The Internet checksum (RFC 1071). It is 0 over bytes that hold their own. */
-function checksumOf(bytes: Uint8Array, initial = 0): number {
+export function checksumOf(bytes: Uint8Array, initial = 0): number {
   let sum = initial;
   for (let at = 0; at < bytes.length; at += 2) sum += (bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0);
   return 0xffff - (sum % 0xffff || 0xffff);

@@ -5,18 +5,25 @@ import { Tcp, type TcpOptions, type TcpState } from "./tcp.ts";
 
 interface Options extends Omit<TcpOptions, "transmit"> {
   readonly send: (frames: readonly Buffer[]) => void;
+  /** Called once for each of the first few outside targets that the guest calls. */
+  readonly onRefused: (target: string) => void;
 }
+
+const TARGETS_MAX = 10;
 
 export class GuestLink {
   readonly tcp: Tcp;
   readonly #send: Options["send"];
+  readonly #onRefused: Options["onRefused"];
+  readonly #refused = new Set<string>();
   readonly #frames: Buffer[] = [];
   /** Up to when TCP has counted the guest's time. Null while the guest is stopped. */
   #countedTo: number | null = null;
 
-  constructor({ send, ...options }: Options, saved?: TcpState) {
+  constructor({ send, onRefused, ...options }: Options, saved?: TcpState) {
     const transmit: TcpOptions["transmit"] = (segment) => this.#frames.push(frameOf(segment));
     this.#send = send;
+    this.#onRefused = onRefused;
     this.tcp = new Tcp({ ...options, transmit }, saved);
   }
 
@@ -33,7 +40,11 @@ export class GuestLink {
   receive(frames: readonly Buffer[]): void {
     this.#countTime();
     for (const frame of frames) {
-      const segment = receiveFrame(frame, (reply) => this.#frames.push(reply));
+      const segment = receiveFrame(
+        frame,
+        (reply) => this.#frames.push(reply),
+        (target) => this.#noteRefusal(target),
+      );
       if (segment !== null) this.tcp.receive(segment);
     }
   }
@@ -44,6 +55,12 @@ export class GuestLink {
     this.#countTime();
     this.tcp.transmit();
     this.#send(this.#frames.splice(0));
+  }
+
+  #noteRefusal(target: string): void {
+    if (this.#refused.has(target) || this.#refused.size === TARGETS_MAX) return;
+    this.#refused.add(target);
+    this.#onRefused(target);
   }
 
   #countTime(): void {

@@ -1,6 +1,6 @@
 /**
  * The host as a station on the VM's link. It answers ARP and DHCP, which need no state, and picks
- * out the TCP segments. Every other frame is dropped, so the VM has no route to the outside.
+ * out the TCP segments. Calls to the outside are refused, and every other frame is dropped.
  */
 import {
   ETHER_TYPE,
@@ -15,12 +15,13 @@ import {
   parsePacket,
   parseSegment,
   type Segment,
+  UDP_BYTES,
 } from "./frames.ts";
+import { refuseOutgoing } from "./outgoing.ts";
 
 /** The type of the frame, then those of the addresses, their lengths and the operation. */
 const ARP_REQUEST = Buffer.from("08060001080006040001", "hex");
 const ARP_REPLY = Buffer.from("0001080006040002", "hex");
-const UDP_BYTES = 8;
 const DHCP_PORT = { server: 67, client: 68 } as const;
 /** Offsets in a DHCP message (RFC 2131), and its least size. */
 const DHCP = { yourAddress: 16, options: 240, bytes: 300 } as const;
@@ -36,8 +37,18 @@ export function frameOf(segment: Segment): Buffer {
 }
 
 /** Returns the frame's TCP segment, if it has one for the host. */
-export function receiveFrame(frame: Buffer, reply: (frame: Buffer) => void): Segment | null {
+export function receiveFrame(
+  frame: Buffer,
+  reply: (frame: Buffer) => void,
+  onRefused?: (target: string) => void,
+): Segment | null {
   const packet = parsePacket(frame);
+  const refusal = packet && refuseOutgoing(frame, packet);
+  if (refusal !== null) {
+    reply(refusal.reply);
+    if (refusal.target !== null) onRefused?.(refusal.target);
+    return null;
+  }
   if (packet?.protocol === PROTOCOL.tcp)
     return packet.destination.equals(HOST_IP) ? parseSegment(packet.body) : null;
   const answer = packet?.protocol === PROTOCOL.udp ? answerDhcp(packet.body) : answerArp(frame);

@@ -1,5 +1,5 @@
 /**
- * The client side of TCP, which carries each client's stream to one port of the guest. Its whole
+ * The client side of TCP, which carries each client's stream to its port of the guest. Its whole
  * state is a few numbers for each connection, so it is saved in every checkpoint.
  *
  * The link is local and keeps the order of its frames. So there is no reordering buffer, and the
@@ -8,6 +8,7 @@
 import type { ClientStreams } from "../../checkpoint/client-stream.ts";
 import type { SessionAction } from "../../checkpoint/pieces.ts";
 import type { SessionId } from "../../core/machine/entry.ts";
+import { portIndexOf } from "../../core/switch/home.ts";
 import type { Milliseconds } from "../../core/units.ts";
 import { Connection, type ControlBlock, type Link, openedBlock } from "./connection.ts";
 import { FLAG, has, refusalOf, type Segment } from "./frames.ts";
@@ -25,7 +26,9 @@ export interface TcpState {
   readonly connections: readonly ControlBlock[];
 }
 
-export interface TcpOptions extends Pick<Link, "guestPort" | "transmit"> {
+export interface TcpOptions extends Pick<Link, "transmit"> {
+  readonly guestPort: number;
+  readonly otherPorts?: readonly number[] | undefined;
   readonly streams: () => ClientStreams;
 }
 
@@ -44,11 +47,14 @@ export class Tcp {
   #consumedBytes = 0;
 
   constructor(options: TcpOptions, saved: TcpState = { opened: 0, connections: [] }) {
-    const { guestPort, streams, transmit } = options;
+    const { guestPort, otherPorts = [], streams, transmit } = options;
+    const ports = [guestPort, ...otherPorts];
+    const guestPortOf = (session: SessionId): number =>
+      ports[portIndexOf(session, ports.length)] ?? guestPort;
     const clock = new LinkClock();
     const ring = new ReceiveRing(clock);
     this.#streams = streams;
-    this.#link = { guestPort, transmit, clock, ring, actions: [], unanswered: new Set() };
+    this.#link = { guestPortOf, transmit, clock, ring, actions: [], unanswered: new Set() };
     this.#opened = saved.opened;
     for (const block of saved.connections) this.#add({ ...block });
   }
@@ -106,8 +112,9 @@ export class Tcp {
   }
 
   receive(segment: Segment): void {
-    const isForClient = segment.sourcePort === this.#link.guestPort;
-    const connection = isForClient ? this.#byPort.get(segment.destinationPort) : undefined;
+    const found = this.#byPort.get(segment.destinationPort);
+    const guestPort = found && this.#link.guestPortOf(found.block.session);
+    const connection = segment.sourcePort === guestPort ? found : undefined;
     const stream = connection && this.#streams().get(connection.block.session);
     if (connection === undefined || stream === undefined || connection.block.state === "closed") {
       if (!has(segment, FLAG.reset)) this.#link.transmit(refusalOf(segment));

@@ -1,6 +1,7 @@
 /** `faultline init --guest ./compose.yml`: writes faultline.yml beside the compose file. */
 import { lstatSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
+import * as v from "valibot";
 import { contentOf } from "../../../../harness/docker/file/sources.ts";
 import type { SiteName } from "../../../../harness/rig/rig.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
@@ -31,12 +32,15 @@ import { listOf, pathIn, targetOf } from "../../../../harness/systems/compose-gu
 import {
   type ComposeGuest,
   chooseMembers,
+  type Level,
   type Member,
   refuseGuest,
 } from "../../../../harness/systems/compose-guest/read/members.ts";
 import { isComposeGuest, joinGuest } from "../../../../harness/systems/compose-guest/read/name.ts";
 import { readSource } from "../../../../harness/systems/compose-guest/read/source.ts";
+import { VM_OPTIONS } from "../../../../harness/systems/vm/guests/service/in-vm.ts";
 import { wrap } from "../../../../reports/support/screen.ts";
+import { parseOptions } from "../../../plan/problems.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { writeGuestStarter } from "./guest-starter.ts";
 import { type CheckedRequests, readLiveRequests } from "./live-requests.ts";
@@ -48,6 +52,7 @@ const EXAMPLE = "Example: faultline init --guest ./compose.yml#db --option clien
 export interface ProtectFlags {
   readonly guest?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
+  readonly level?: string | undefined;
   readonly system?: string | undefined;
   readonly workload?: string | undefined;
   readonly site?: readonly string[] | undefined;
@@ -61,9 +66,12 @@ export async function protectCommand(
 ): Promise<void> {
   const { guest = "", workload } = flags;
   requireFittingFlags(folder, flags);
+  const { level, options } = machineOf(flags);
   const { option: placement } = withSiteFlags({ site: flags.site ?? [], option: {} });
   const service = chooseMembers(
     await readSource(resolve(shell.cwd, guest), shell.env, { isIsolated: false }),
+    {},
+    level,
   );
   refuseGuest(service, problemsOfMembers(service));
   const name = service.members.map((member) => member.name).join(", ");
@@ -78,15 +86,20 @@ export async function protectCommand(
     ...(["", defaultClientOf(service, [])].includes(client)
       ? []
       : ["--option", `client=${client}`]),
+    ...options.flatMap((option) => ["--option", option]),
     ...(flags.site ?? []).flatMap((text) => ["--site", text]),
   ];
   const words = [
     ...["faultline", "init", "--guest", joinGuest(`./${basename(service.file)}`, service.listed)],
     ...(requests === undefined ? [] : ["--workload", pathIn(service, requests.file)]),
+    ...(level === 2 ? [] : ["--level", String(level)]),
     ...choices,
   ];
   const command = escapeControls(words.map(quoted).join(" "));
-  const body = await overlayOf({ guest: service, ports, site, requests, command }, shell.env);
+  const body = await overlayOf(
+    { guest: service, ports, site, requests, options, command },
+    shell.env,
+  );
   const state = write(
     path,
     `${TITLE} ${name}.\n# Do not edit it. To write it again: ${command}\n${body}`,
@@ -96,7 +109,7 @@ export async function protectCommand(
     relative(shell.cwd, file),
   );
   const notes = [
-    `${name} will run at Level 2, with all files on the mirror, except on a tmpfs. TCP ports: ${outline.ports.join(", ")}. Client: ${outline.client}.`,
+    `${name} will run at Level ${level}, with all files on the mirror, except on a tmpfs. TCP ports: ${outline.ports.join(", ")}. Client: ${outline.client}.`,
     noteOnSite(service.members.length === 1 ? name : "the guest", site, servicesBeside(service)),
     ...(requests === undefined ? [] : notesOnRequests(requests)),
     ...notesOn(service),
@@ -118,8 +131,10 @@ export async function protectCommand(
 }
 
 function requireFittingFlags(folder: string, flags: ProtectFlags): void {
-  const { guest, option = {}, system } = flags;
-  const needsGuest = (["workload", "site"] as const).find((flag) => flags[flag] !== undefined);
+  const { guest, system } = flags;
+  const needsGuest = (["workload", "site", "level"] as const).find(
+    (flag) => flags[flag] !== undefined,
+  );
   if (guest === undefined && needsGuest !== undefined)
     throw new UsageError(`init takes --${needsGuest} only with --guest`, "Leave it out.");
   if (!isComposeGuest(guest ?? ""))
@@ -129,8 +144,21 @@ function requireFittingFlags(folder: string, flags: ProtectFlags): void {
       `init --guest writes ${FILE} beside the compose file, and takes no folder or --system`,
       EXAMPLE,
     );
-  if (Object.keys(option).some((name) => name !== "client"))
-    throw new UsageError("the only option of a service is client", EXAMPLE);
+}
+
+/** The level, and the options of its VM. */
+function machineOf(flags: ProtectFlags): {
+  readonly level: Level;
+  readonly options: readonly string[];
+} {
+  const level = ([1, 2, 3] as const).find((it) => String(it) === (flags.level ?? "2"));
+  if (level === undefined) throw new UsageError("--level must be 1, 2 or 3", EXAMPLE);
+  const { client: _client, ...given } = flags.option ?? {};
+  if (level !== 3 && Object.keys(given).length > 0)
+    throw new UsageError("below Level 3, the only option of a service is client", EXAMPLE);
+  const hint = "The options at Level 3: client, memoryMB, processor.";
+  const parsed = parseOptions(v.strictObject(VM_OPTIONS), given, hint);
+  return { level, options: Object.entries(parsed).map((pair) => pair.join("=")) };
 }
 
 /**
@@ -193,7 +221,10 @@ function startsWith(path: string, text: string): boolean {
 }
 
 export function notesOn(guest: ComposeGuest): readonly string[] {
+  const inVm =
+    "Level 3 runs the members in an emulated VM, which is many times slower than a server. They cannot call anything outside it, and see your bound files as they were at `up`.";
   return [
+    ...(guest.level === 3 ? [inVm] : []),
     "The protected copy starts empty, or with what an earlier cluster has stored. Your own volumes are left as they are. docs/reference/protected-service.md shows how to load a dump, and how to go back.",
     "host-a and host-b get SYS_ADMIN, NET_ADMIN, SYS_PTRACE, FUSE and loop devices, without AppArmor. That amounts to root on the Docker engine's machine, so use only images that you trust. No other container gains a privilege.",
     "The cluster also publishes the client's port on 127.0.0.1, at ports 6380 and 6381 by default.",

@@ -48,6 +48,8 @@ export interface Outline {
   /** The TCP ports that the switches forward, with the client's first. */
   readonly ports: readonly number[];
   readonly memberPorts: readonly MemberPort[];
+  /** The level that the containers are for. Default: 2. */
+  readonly level?: number;
   readonly volumes?: readonly GuestVolume[];
   /** By any service of the user's file. */
   readonly published: readonly PublishedPort[];

@@ -35,27 +35,37 @@ export interface ClusterFile {
   readonly volumes: object;
 }
 
-/** Ends the tag of the image that can mount the mirrored volume. */
-export const WITH_MOUNT_TOOLS = "-mounts";
+/** Ends the tag of the image that can mount the mirrored volume. That of Level 3 has QEMU too. */
+export function imageSuffixOf({ level }: ComposeGuest): string {
+  return level === 3 ? "-vm" : "-mounts";
+}
 
 /** The version is in the name, so that an upgrade builds a new image. */
-function imageName(): string {
+function imageName(guest: ComposeGuest): string {
   const { version } = JSON.parse(readFileSync(join(packageRoot(), "package.json"), "utf8")) as {
     version: string;
   };
-  return `\${FAULTLINE_IMAGE:-localhost/faultline:${version}}${WITH_MOUNT_TOOLS}`;
+  return `\${FAULTLINE_IMAGE:-localhost/faultline:${version}}${imageSuffixOf(guest)}`;
 }
 
 export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlace): ClusterFile {
-  const shipped = shippedCluster();
-  const image = imageName();
+  const shipped = shippedCluster(guest.level);
+  const image = imageName(guest);
   const own = (name: string): ShippedService & { readonly volumes: readonly string[] } => {
     const found = shipped.services[name];
     invariant(found !== undefined, "docker-compose.yml has the services of a pair");
-    const volumes = (found.volumes ?? []).filter((mount) => !/^(storage|disk-dr):/.test(mount));
+    const { volumes = [], profiles, ...settings } = found;
     // Each waits for the controller, and so for the copies of the images and the guest's start.
-    const healthcheck = { ...found.healthcheck, start_period: `${START_MS / 1_000}s` };
-    return { ...found, image, healthcheck, volumes: volumes.map((mount) => VOLUME_PREFIX + mount) };
+    const healthcheck = { start_period: `${START_MS / 1_000}s` };
+    // A pool needs all of its containers.
+    const optional = guest.level !== 1 && profiles && { profiles };
+    return {
+      ...settings,
+      ...optional,
+      image,
+      healthcheck,
+      volumes: volumes.map((mount) => VOLUME_PREFIX + mount),
+    };
   };
   const switchOf = (
     base: ShippedService,
@@ -77,14 +87,17 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
       ...own("controller").volumes,
     ],
   };
+  const nodes = Object.keys(shipped.services)
+    .filter((name) => name !== "toxiproxy" && !(name === "quorum" && guest.level === 1))
+    .map((name) => {
+      const [, host] = /^host-(.+)/.exec(name) ?? [];
+      return [name, host ? hostServiceOf(host, own(name), guest, place) : own(name)] as const;
+    });
   return {
     services: {
-      ...shipped.services,
+      toxiproxy: shipped.services["toxiproxy"] ?? {},
+      ...Object.fromEntries(nodes),
       controller: controllerOf(own("controller"), guest, outline),
-      "host-a": hostServiceOf("a", own("host-a"), guest, place),
-      "host-b": hostServiceOf("b", own("host-b"), guest, place),
-      quorum: own("quorum"),
-      "quorum-2": own("quorum-2"),
       "switch-a": switchOf(own("switch-a")),
       "switch-b": switchOf(own("switch-b")),
       [SETUP]: setup,
@@ -96,17 +109,25 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
 
 function controllerOf(base: ShippedService, guest: ComposeGuest, outline: Outline): object {
   const flag = literal(`--guest=${joinGuest(`/${basename(guest.file)}`, guest.listed)}`);
+  const { level } = guest;
+  const command = listOf(base.command).map((word) =>
+    word.startsWith("--guest=") ? flag : word.replace("LEVEL:-2", `LEVEL:-${level}`),
+  );
   return {
     ...base,
     build: {
       context: literal(pathIn(guest, packageRoot())),
-      args: { ...base.build?.args, MOUNT_TOOLS: "1" },
+      args: {
+        ...base.build?.args,
+        MOUNT_TOOLS: "1",
+        ...(level === 3 && { EMULATOR_BASE: "debian:12-slim" }),
+      },
     },
-    command: listOf(base.command).map((word) => (word.startsWith("--guest=") ? flag : word)),
+    command,
     environment: {
       ...base.environment,
       ...PASSWORDS,
-      [OUTLINE_VARIABLE]: literal(JSON.stringify(outline)),
+      [OUTLINE_VARIABLE]: literal(JSON.stringify({ ...outline, ...(level !== 2 && { level }) })),
     },
   };
 }

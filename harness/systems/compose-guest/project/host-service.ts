@@ -33,6 +33,8 @@ const USUAL_LIMITS: Readonly<Record<string, number>> = {
   rtprio: 0,
 };
 const FLUSH_AT_STOP_MS = 10_000;
+/** A VM counts the grace periods by its own clock, which stops for each checkpoint. */
+const VM_STOP_FACTOR = 3;
 
 /** What differs between the user's project and a run's own. */
 export interface HostPlace {
@@ -115,18 +117,19 @@ export function hostServiceOf(
     // Compose writes a secret that comes from a variable into the container.
     read_only: false,
     tmpfs: ["/tmp:exec"],
-    stop_grace_period: `${Math.ceil(stopMs / 1_000)}s`,
+    stop_grace_period: `${Math.ceil(((guest.level === 3 ? VM_STOP_FACTOR : 1) * stopMs) / 1_000)}s`,
     // Compose stops the last two after the hosts, so the guest can shut down without its peer.
     depends_on: {
       ...place.dependsOn,
       ...Object.fromEntries(guest.members.map(({ name }) => [handOverName(name), HANDED_OVER])),
       toxiproxy: STARTED,
-      quorum: STARTED,
+      [guest.level === 1 ? "storage" : "quorum"]: STARTED,
     },
     networks: Object.fromEntries<object>([...siteNetworks, ...guestNetworks]),
     volumes: [
       `${RUNTIME_VOLUME}:${RUNTIME}:ro`,
-      `${ROOTS_VOLUME}:${ROOTS}:ro`,
+      // At Level 3 it adds the disk with the roots.
+      `${ROOTS_VOLUME}:${ROOTS}${guest.level === 3 ? "" : ":ro"}`,
       ...listOf(shipped.volumes),
       ...inputs.volumes,
     ],

@@ -52,6 +52,8 @@ interface Request {
   /** The application's. */
   readonly site: SiteName;
   readonly requests?: LiveRequests | undefined;
+  /** The options of the VM at Level 3, as `name=value`. */
+  readonly options: readonly string[];
   /** The command that writes the file again. */
   readonly command: string;
 }
@@ -114,8 +116,10 @@ function textOf(request: Request, values: Values): string {
 }
 
 /** It does not depend on the application, which depends on it. */
-function liveControllerOf(base: ShippedService, { guest, site, requests }: Request): object {
-  const command = [...listOf(base.command), ...(site === "b" ? ["--option=siteB=all"] : [])];
+function liveControllerOf(base: ShippedService, request: Request): object {
+  const { guest, site, requests } = request;
+  const options = [...request.options, ...(site === "b" ? ["siteB=all"] : [])];
+  const command = [...listOf(base.command), ...options.map((option) => `--option=${option}`)];
   const controller = { ...base, command, depends_on: { "host-a": STARTED, "host-b": STARTED } };
   if (requests === undefined) return controller;
   const { file, files, variables, networks } = requests;

@@ -14,8 +14,8 @@ export function problemsOfProject(guest: ComposeGuest): readonly Problem[] {
   return [...problemsOfNames(guest), ...ofBorder];
 }
 
-function problemsOfNames({ config, members, outside }: ComposeGuest): readonly Problem[] {
-  const shipped = shippedCluster();
+function problemsOfNames({ config, members, outside, level }: ComposeGuest): readonly Problem[] {
+  const shipped = shippedCluster(level);
   const services = [...members.map(({ name }) => name), ...outside];
   const clashes = [
     ...services

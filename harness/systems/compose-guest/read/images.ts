@@ -10,6 +10,8 @@ export interface Image {
   readonly tag: string;
   readonly isBuilt: boolean;
   readonly config: ImageConfig;
+  /** As Docker names it, such as `amd64`. */
+  readonly architecture: string;
 }
 
 interface Project {
@@ -41,16 +43,23 @@ export async function fetchImage(
   const digest = createHash("sha256").update(`${build?.context} ${named}`).digest("hex");
   const tag = isRetagged ? `localhost/faultline-member:${digest.slice(0, 12)}` : named;
   const attempt = attemptWith(env);
-  const present = isBuilt ? null : await readImage(tag, attempt);
-  if (present !== null) return { tag, isBuilt, config: present };
+  const read = async (): Promise<Image | null> => {
+    const [found, { stdout }] = await Promise.all([
+      readImage(tag, attempt),
+      attempt(["docker", "image", "inspect", "--format", "{{.Architecture}}", "--", tag]),
+    ]);
+    return found && { tag, isBuilt, config: found, architecture: stdout.trim() };
+  };
+  const present = isBuilt ? null : await read();
+  if (present !== null) return present;
   const verb = isBuilt ? "build" : "pull";
   const retagged = { image: tag, build: { pull: false, ...without(["tags", "cache_to"]) } };
   const { isOk, stderr } = await attempt(
     [...compose, ...(isRetagged ? ["-f", "-"] : []), verb, "--", name],
     { input: isRetagged ? composeText({ services: { [name]: retagged } }) : "" },
   );
-  const fetched = isOk ? await readImage(tag, attempt) : null;
-  if (fetched !== null) return { tag, isBuilt, config: fetched };
+  const fetched = isOk ? await read() : null;
+  if (fetched !== null) return fetched;
   return new HarnessError(
     "COMPOSE_FAILED",
     `cannot ${verb} ${named}:${excerptOf(stderr, redact, 3)}`,

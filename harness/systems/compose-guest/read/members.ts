@@ -4,6 +4,7 @@ import { invariant } from "../../../../node/core/invariant.ts";
 import type { ServiceConfig } from "../../../docker/file/deployment.ts";
 import { withoutIdle } from "../../../docker/file/left-out.ts";
 import { nodesOf, type StackNode } from "../../../docker/file/stack.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import type { Invocation } from "../servers/server.ts";
@@ -13,6 +14,7 @@ import { joinGuest } from "./name.ts";
 import { type Problem, problemsOfSettings } from "./refusals.ts";
 import type { GuestSource } from "./source.ts";
 
+export type Level = 1 | 2 | 3;
 export type Options = Readonly<Record<string, unknown>>;
 
 /** It holds secrets. */
@@ -29,6 +31,11 @@ export interface ComposeGuest extends GuestSource {
   readonly members: readonly Member[];
   /** The other services that start. */
   readonly outside: readonly string[];
+  readonly level: Level;
+}
+
+export function levelOf({ system, level, vms }: ClusterSpec): Level {
+  return system === "pool" ? 1 : (vms?.[0]?.level ?? level);
 }
 
 export function namesIn(list: unknown): readonly string[] {
@@ -36,7 +43,11 @@ export function namesIn(list: unknown): readonly string[] {
 }
 
 /** @throws HarnessError BAD_SCENARIO, COMPOSE_FAILED */
-export function chooseMembers(source: GuestSource, options: Options = {}): ComposeGuest {
+export function chooseMembers(
+  source: GuestSource,
+  options: Options = {},
+  level: Level = 2,
+): ComposeGuest {
   const { config, listed } = source;
   const without = namesIn(options["without"]);
   const both = listed.find((name) => without.includes(name));
@@ -55,7 +66,32 @@ export function chooseMembers(source: GuestSource, options: Options = {}): Compo
   if (names.length === 0) problems.push({ text: "None of its services would start" });
   refuseGuest({ ...source, members: names.map((name) => ({ name })) }, problems);
   const members = names.map((name) => memberOf(name, source));
-  return { ...source, members, outside: started.filter((name) => !names.includes(name)) };
+  const outside = started.filter((name) => !names.includes(name));
+  const guest = { ...source, members, outside, level };
+  if (level === 3)
+    refuseGuest(
+      guest,
+      members.flatMap((member) => problemsInVm(member, guest)),
+    );
+  return guest;
+}
+
+/** A checkpointed VM has one architecture, no device of the host, and no way out. */
+function problemsInVm({ name, image, settings }: Member, guest: ComposeGuest): readonly Problem[] {
+  const { config, outside } = guest;
+  const problems: Problem[] = withDependencies(config, [name])
+    .filter((other) => outside.includes(other))
+    .map((other) => ({
+      text: `${name} depends on ${other}, but at Level 3 it can reach only other members`,
+      add: other,
+    }));
+  const refuse = (text: string): number => problems.push({ text: `${name} ${text}`, remove: name });
+  const { architecture } = image;
+  if (architecture !== "amd64")
+    refuse(`has an image for ${architecture}, but the VM of Level 3 is amd64. Use Level 2`);
+  if (listOf(settings["devices"]).length > 0)
+    refuse("has devices, but the VM of Level 3 has none of its host's. Use Level 2");
+  return problems;
 }
 
 function memberOf(name: string, { config, images }: GuestSource): Member {

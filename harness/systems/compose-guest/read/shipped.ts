@@ -1,4 +1,4 @@
-/** Reads the pair's part of Faultline's own docker-compose.yml, from which cluster-file.ts starts. */
+/** Reads the cluster's part of Faultline's own docker-compose.yml, from which cluster-file.ts starts. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -29,11 +29,14 @@ export const SETUP = "faultline-setup";
 /** Keeps the cluster's volumes apart from the user's. */
 export const VOLUME_PREFIX = "faultline-";
 
-export function shippedCluster(): ShippedCluster {
+/** The profiles of the containers that each level can use. */
+const PROFILES = { 1: ["pool"], 2: ["second-quorum", "dr"], 3: ["second-quorum"] };
+
+export function shippedCluster(level: keyof typeof PROFILES = 2): ShippedCluster {
   const text = readFileSync(join(packageRoot(), "docker-compose.yml"), "utf8");
   const whole = parse(text, { merge: true }) as ShippedCluster;
   const services = Object.entries(whole.services).filter(
-    ([, { profiles }]) => profiles === undefined || profiles.includes("second-quorum"),
+    ([, { profiles }]) => profiles?.some((name) => PROFILES[level].includes(name)) ?? true,
   );
   const used = services.flatMap(([, { networks }]) => networks);
   return {

@@ -11,6 +11,10 @@ if [ $# -lt 2 ] || [ ! -f "$plan/members/$1/settings" ]; then
 fi
 . "$plan/members/$1/settings"
 supervisor=$(ps -o pid,args | awk '$2 == "busybox" && $4 ~ /supervisor\.sh$/ { print $1; exit }')
+if [ -S /tmp/vm.sock ]; then
+  echo "At Level 3 the members run in a VM. Reach them by their ports, or start at Level 2." >&2
+  exit 1
+fi
 if [ -z "$supervisor" ]; then
   echo "The guest does not run on this host. \`faultline status\` names the active one." >&2
   exit 1

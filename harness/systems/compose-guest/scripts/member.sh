@@ -71,6 +71,28 @@ watch_health() {
   done
 }
 
+# In the VM a check costs as much as many requests, and its timeout would only measure the emulator.
+# So it runs until its first success, if it had one in the set-up.
+await_health() {
+  if [ -e "$data/layers/$name/healthy-$instance" ]; then
+    check_timeout=$((check_timeout * slowdown))
+    await "$name/open"
+    until sleep 1 && [ -e "$state/pid" ] && run_check; do :; done
+    report "$name" healthy
+  fi
+  reach healthy checked
+}
+
+check_health() {
+  if [ ! -e "$own/check.json" ]; then
+    reach checked
+  elif [ "$boot" = vm ]; then
+    await_health
+  else
+    watch_health
+  fi
+}
+
 open_ports() {
   nsenter "-n$own/network" netstat -ltn 2>/dev/null | awk '$6 == "LISTEN" && $4 != "127.0.0.11:53" {
       port = $4; sub(/.*:/, "", port)
@@ -86,7 +108,7 @@ watch_ports() {
     until nc -w 1 "$address" "$port" -e /bin/busybox true 2>/dev/null; do
       [ $((attempt % 100)) != 50 ] || echo "awaits $name port $port of $name (open: $(open_ports))" >&4
       attempt=$((attempt + 1))
-      usleep 20000
+      usleep $((20000 * slowdown))
     done
   done
   [ $# = 0 ] || report "$name" listening
@@ -95,7 +117,7 @@ watch_ports() {
 
 # Docker's policy. A first set-up gives up on a member that keeps exiting, to name the cause.
 is_restarted() {
-  if [ "$is_new" = yes ] && [ ! -e "$run/ready" ] && [ "$exits" -ge "$set_up_attempts" ]; then return 1; fi
+  if [ "$is_new:$boot" != no:native ] && [ ! -e "$run/ready" ] && [ "$exits" -ge "$set_up_attempts" ]; then return 1; fi
   case $restart in
     no) return 1 ;;
     on-failure) [ "$status" != 0 ] ;;
@@ -107,7 +129,9 @@ is_restarted() {
 ends_guest() {
   [ "$name" != "$client" ] || return 0
   [ ! -e "$run/ready" ] || return 1
-  [ "$is_needed" = yes ] || { [ "$is_set_up" = no ] && [ "$status" != 0 ]; }
+  [ "$is_needed" = no ] || return 0
+  # What ran in the set-up must also run in the VM.
+  [ "$boot" = vm ] || { [ "$is_set_up" = no ] && [ "$status" != 0 ]; }
 }
 
 run_until_ended() {
@@ -117,7 +141,7 @@ run_until_ended() {
     began=$now
     status=0
     report "$name" started
-    if [ -e "$own/check.json" ]; then watch_health & else reach checked & fi
+    check_health &
     watcher=$!
     run_container || status=$?
     kill "$watcher" 2>/dev/null || :
@@ -142,7 +166,7 @@ supervise() {
   completed=$data/layers/$name/completed-$instance
   is_new=yes
   [ ! -e "$data/layers/$name/set-up" ] || is_new=no
-  [ "$was_up" = yes ] || ports=$set_up_ports
+  if [ "$was_up" = no ] || [ "$boot" = vm ]; then ports=$set_up_ports; fi
   # What ran until a failover is taken for a server, so its exit is reported.
   [ "$job:$was_up" != maybe:yes ] || job=no
   [ -n "$ports" ] || reach open

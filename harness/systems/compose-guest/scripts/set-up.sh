@@ -8,7 +8,7 @@ rm -rf app bin image-id lib* sbin usr
 # A running container keeps the file that it has open.
 cp --remove-destination /bin/busybox "${0%/*}/hand-over.sh" .
 install -d -m 700 members
-mkdir -p roots/names roots/partial roots/whole
+mkdir -p roots/disks roots/names roots/partial roots/whole
 
 # Other runs share the roots. A host locks those that it uses.
 cd roots
@@ -18,4 +18,8 @@ for root in whole/*; do
   unused=$(busybox mktemp -dp partial)
   flock -n "$root" mv "$root" "$unused" || :
   rm -rf "$unused"
+done
+for list in disks/*/roots; do
+  [ -f "$list" ] || continue
+  while read -r root; do [ -d "$root" ] || rm -rf "${list%/*}"; done <"$list"
 done

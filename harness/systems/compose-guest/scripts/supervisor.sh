@@ -8,6 +8,11 @@ set -eu
 set -o pipefail
 data=$1
 labelled=$2
+# Level 3 boots twice: natively for the `set-up`, and then in the `vm`.
+boot=${FAULTLINE_BOOT:-native}
+# Every process is about so much slower under the emulator.
+slowdown=1
+[ "$boot" != vm ] || slowdown=20
 plan=/tmp/plan
 run=/dev/shm/guest
 # Without cgroups, pivot_root and a keyring, crun works under Docker's default seccomp profile.
@@ -33,7 +38,7 @@ reach() {
 # them. A failover waits only for the ports that clients use, as a machine would serve them.
 until_ready() {
   for name in $members; do await "$name/open"; done
-  if [ "$was_up" = no ]; then
+  if [ "$was_up" = no ] || [ "$boot" = vm ]; then
     for name in $members; do
       . "$plan/members/$name/settings"
       await "$name/started"
@@ -44,6 +49,7 @@ until_ready() {
     done
     for name in $members; do
       . "$plan/members/$name/settings"
+      [ ! -e "$run/members/$name/healthy.reached" ] || : >"$data/layers/$name/healthy-$instance"
       : >"$data/layers/$name/set-up"
       : >"$data/layers/$name/up-$instance"
     done
@@ -60,7 +66,7 @@ stop_members() {
     read_clock
     deadline=$((now + stop_grace))
     while [ -e "$run/members/$name/pid" ] && [ "$now" -lt "$deadline" ]; do
-      usleep 20000
+      usleep $((20000 * slowdown))
       read_clock
     done
     $crun kill "$name" KILL 2>/dev/null || :
@@ -101,6 +107,10 @@ for name in $members; do
   [ -e "$data/layers/$name/set-up" ] || is_set_up=no
   [ -e "$data/layers/$name/up-$instance" ] || was_up=no
 done
+if [ "$boot:$was_up" = set-up:yes ]; then
+  echo set-up >&4
+  exit
+fi
 [ "$was_up" = yes ] || echo installing >&4
 
 for name in $members; do

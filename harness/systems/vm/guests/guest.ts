@@ -50,13 +50,9 @@ export interface ProgramGuest extends GuestBase {
 /** A disk image, which QEMU boots. The optional members are absent until its file is loaded. */
 export interface ImageGuest extends GuestBase {
   readonly kind: "image";
-  /** How long copying its memory to the standby may take. The start's deadline allows for it. */
-  readonly joinMs: number;
   readonly program?: HostedProgram;
   /** The size of its disk. */
   readonly imageBytes?: number;
-  /** What its hosts need to take checkpoints. It depends on the options. */
-  readonly checkpoints?: NativeFile["checkpoints"];
   /** The members that depend on the options. `configuredGuestOf` applies it. */
   withOptions?(
     options: Readonly<Record<string, unknown>>,
@@ -70,9 +66,10 @@ export interface ServiceGuest extends GuestBase {
   readonly program?: HostedProgram;
   withOptions?(
     options: Readonly<Record<string, unknown>>,
+    isCheckpointed: boolean,
   ): Pick<
     ServiceGuest,
-    "program" | "ports" | "volumes" | "supervised" | "client" | "clientCommand"
+    "program" | "checkpoints" | "ports" | "volumes" | "supervised" | "client" | "clientCommand"
   >;
 }
 
@@ -96,6 +93,12 @@ interface GuestBase extends Support {
   readonly thinkMs?: number;
   /** Replaces the usual time that clients wait for a reply. */
   readonly clientTimeoutMs?: number;
+  /** QEMU runs it, so it is many times slower than a real server. */
+  readonly isEmulated?: true;
+  /** What its hosts need to take checkpoints. It depends on the options. */
+  readonly checkpoints?: NativeFile["checkpoints"];
+  /** Present if Level 3 replicates it by checkpoints. These members then replace its own. */
+  readonly atLevel3?: Support & Partial<GuestBase>;
   /** How clients talk to it. Default: the commands of the key-value guest. */
   readonly client?: GuestClient;
   /** Requests reach the services of a compose file by name, from one site. */

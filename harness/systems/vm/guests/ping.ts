@@ -13,7 +13,7 @@ export function pingOf(guest: GuestDefinition): GuestPing {
   return {
     open: (dial) => openPing(definition, dial),
     isBare: isBare(definition),
-    isEmulated: guest.kind === "image",
+    isEmulated: guest.isEmulated === true,
     unseenWaitMs: isNative(guest) ? DISK_WAIT_MIN_MS : 0,
   };
 }

@@ -98,7 +98,7 @@ export type LevelChoice = GuestChoice & Partial<Pick<ClusterSpec, "level" | "vms
 /** The level at which a cluster starts decides this for as long as it runs. */
 export function isCheckpointed(choice: LevelChoice): boolean {
   const level = choice.vms?.[0]?.level ?? choice.level;
-  return level === 3 && guestOf(choice).kind === "image";
+  return level === 3 && guestOf(choice).atLevel3 !== undefined;
 }
 
 /** The guest as a cluster that starts at this level runs it. */
@@ -123,10 +123,10 @@ export function wasmOf(choice: GuestChoice): string {
 }
 
 /** The longest that a boot may take, in milliseconds, beyond the host's own work. */
-export function bootMsOf(spec: Pick<ClusterSpec, "guest" | "bootDelayMs" | "options">): number {
+export function bootMsOf(spec: LevelChoice & Pick<ClusterSpec, "bootDelayMs" | "options">): number {
   const { guest = "", options = {}, bootDelayMs } = spec;
   const givenMs = isImageFile(guest) ? options["startMs"] : undefined;
-  return bootDelayMs + Number(givenMs ?? guestOf(spec).bootMs ?? 0);
+  return bootDelayMs + Number(givenMs ?? guestAtLevel(spec).bootMs ?? 0);
 }
 
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */

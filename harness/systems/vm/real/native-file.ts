@@ -33,6 +33,7 @@ export function nativeOf(
     ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
     secretsFile: files.secretsFile,
     ...guest.supervised,
-    ...(guest.kind === "image" && { imageBytes: guest.imageBytes, checkpoints: guest.checkpoints }),
+    checkpoints: guest.checkpoints,
+    ...(guest.kind === "image" && { imageBytes: guest.imageBytes }),
   };
 }

@@ -146,7 +146,8 @@ function switchFile(name: string, base: FileBase, { plan, spec }: FileContext): 
     trunk: trunkOf(name, plan),
     listen: listenOf(name, "lan", plan),
     vms,
-    guestRoute: route && { ...route, otherPorts },
+    otherPorts,
+    guestRoute: route,
   };
 }
 

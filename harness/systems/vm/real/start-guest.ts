@@ -37,9 +37,9 @@ interface Started<Whole> {
 /** Adds the links that a guest with its own network needs. */
 export function withGuestRoute(members: Members, spec: ClusterSpec): Members {
   const guest = configuredGuestOf(spec);
-  if (guest.ports !== undefined) return withLinkLoops({ ...members, servicePort: guest.ports[0] });
+  const placed = guest.ports === undefined ? members : { ...members, servicePort: guest.ports[0] };
   const hasRoute = isNative(guest) && !isCheckpointed(spec);
-  return hasRoute ? withLinkLoops(members) : members;
+  return hasRoute ? withLinkLoops(placed) : placed;
 }
 
 /**
@@ -62,16 +62,17 @@ export async function startWithGuest<Whole extends Rig>(
   const isImage = guest.kind === "image";
   const versionOf = guest.kind === "program" ? requireInstalled : installedVersion;
   const version = await versionOf(program, env);
-  if (isCheckpointed(spec)) requireCheckpointTools(env);
+  if (isImage && isCheckpointed(spec)) requireCheckpointTools(env);
   const started = await start();
   const { bed } = started.nodes;
   const { runDir } = bed.real;
   const rig = program.folders === undefined ? started.rig : isolated(started, options);
-  const processor = isCheckpointed(spec) ? "tcg" : accelerator();
-  const mounts = { image: processor, service: "loop", program: mounterHere() } as const;
-  const mount = mounts[guest.kind];
+  const mounts = { image: accelerator(), service: "loop", program: mounterHere() } as const;
+  const mount = isCheckpointed(spec) ? "tcg" : mounts[guest.kind];
   const how = `${mount === "kvm" ? "KVM" : "emulated"}${isCheckpointed(spec) ? ", checkpointed" : ""}`;
-  const shown = isImage ? `on QEMU ${version} (${how})` : version;
+  const shown = guest.isEmulated
+    ? ["on QEMU", version, `(${how})`].filter(Boolean).join(" ")
+    : version;
   const data = program.folders && { data: program.folders.dataDir };
   try {
     rig.report("guest", {
@@ -100,7 +101,7 @@ export async function startWithGuest<Whole extends Rig>(
   return withFsck(
     { ...started, rig },
     withSystemFolders(env["PATH"]),
-    mount !== "loop",
+    mount === "fuse2fs",
     guest.volumes,
   );
 }

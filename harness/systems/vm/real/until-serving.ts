@@ -15,6 +15,7 @@ import { escapeControls } from "../../../support/input/escape.ts";
 import { EMULATED_PROCESSOR } from "../guests/image/qemu.ts";
 import type { HostedProgram } from "../guests/native/contract.ts";
 import { START_TIMEOUT_MS } from "../guests/native/host-file.ts";
+import { isCheckpointed } from "../guests/registry.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 
@@ -27,6 +28,8 @@ const BOOT_BEGINS_US = 10_000_000;
 const MARGIN_MS = 30_000;
 /** A guest that has made no progress for this long is shown as idle. */
 const IDLE_MS = 10_000;
+/** The exit status after SIGILL. */
+const ILLEGAL_INSTRUCTION = 132;
 const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
 
 interface Start extends Pick<RealOptions, "signal" | "onProgress"> {
@@ -69,15 +72,17 @@ function isEndOfStart({ what, state }: RunEvent): boolean {
 
 function describeProgress(
   event: StoredEvent<"guest-progress">,
-  { isImage, program }: Start,
+  { isImage, program, spec }: Start,
 ): string {
   const { phase, writtenMiB, idleMs = 0, line = "", waitsFor } = event;
-  if (phase === "copying") return `copying ${program.name} to the volume: ${writtenMiB} MiB`;
-  const booting = isImage ? "booting" : "preparing the volume";
+  if (phase === "copying" && isImage)
+    return `copying ${program.name} to the volume: ${writtenMiB} MiB`;
+  const booting = isImage || isCheckpointed(spec) ? "booting" : "preparing the volume";
   const starting = isImage ? "booted, waiting for the client's port" : `starting ${program.name}`;
   const idle = idleMs < IDLE_MS ? "" : `, no progress for ${Math.round(idleMs / 1_000)} s`;
   const port = waitsFor === undefined ? "" : `, ${waitsFor}`;
-  const step = `${phase === "booting" ? booting : starting}${port}${idle}`;
+  const steps: Record<string, string> = { booting, copying: `setting up ${program.name} natively` };
+  const step = `${steps[phase ?? ""] ?? starting}${port}${idle}`;
   return line === "" ? step : `${step}: ${escapeControls(line)}`;
 }
 
@@ -97,6 +102,11 @@ function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): Harn
     return refusal(`${name} powered off before it served`, `${output} ${again}`);
   }
   const why = String(end["why"]);
+  if (
+    isCheckpointed(start.spec) &&
+    eventsNamed(events, "guest-member").some(({ status }) => status === ILLEGAL_INSTRUCTION)
+  )
+    return refusal(why, "It needs a newer processor. Add --option processor=x86-64-v3.");
   if (!start.isImage) {
     const isFull = eventsNamed(events, "alert").some(({ code }) => code === "volume-full");
     return refusal(

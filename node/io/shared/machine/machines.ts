@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { CheckpointClient } from "../../../checkpoint/checkpoint-client.ts";
 import type { MachineBuild, MachineSpec } from "../../../core/machine/entry.ts";
+import { BLOCK_SIZE } from "../../../core/units.ts";
 import { callbacksFor, type MachineEvent } from "../../../machine/effects.ts";
 import type { HostVolumes } from "../../../native/host-volumes.ts";
 import { NativeClient, type Route } from "../../../native/native-client.ts";
@@ -13,6 +14,7 @@ import { type NativeHost, NativeMachine } from "../../../native/native-machine.t
 import type { MachineClient, Timers } from "../../../ports/machine-client.ts";
 import type { Endpoint, NativeFile } from "../../../ports/process-file.ts";
 import { QemuEmulators } from "../../../qemu/emulators.ts";
+import { acceptStopRequests } from "../../../qemu/stop-requests.ts";
 import { codeOf, EndProcess } from "../process/end-process.ts";
 import { createMachineClient, type MachineClientOptions } from "./machine-client.ts";
 
@@ -63,10 +65,14 @@ export function createMachine({
   }
 
   const shared = { ...callbacks, ...devices, timers: TIMERS };
-  const { checkpoints, imageBytes } = native;
-  if (checkpoints !== undefined && imageBytes !== undefined) {
+  const { checkpoints } = native;
+  if (checkpoints !== undefined) {
+    // A compose guest has all blocks but the label, as at Level 2.
+    const { imageBytes = ((spec.volumes[0]?.blocks ?? 1) - 1) * BLOCK_SIZE } = native;
     const emulators = new QemuEmulators({ ...native, checkpoints, imageBytes }, devices.report);
     const machine = new CheckpointClient({ ...shared, emulators });
+    if (native.isContainer === true)
+      acceptStopRequests({ role: () => machine.role, shutDown: () => emulators.stopMembers() });
     const engine = `checkpoints of ${checkpoints.memoryBytes} bytes`;
     return { machine, build: { guest: hashOf(native.name), engine } };
   }

@@ -9,7 +9,7 @@ import { HarnessError } from "../../../../support/errors.ts";
 import type { Exceptions } from "../support.ts";
 
 /** The largest VM that has been tested. */
-const MEMORY_MB_MAX = 2_048;
+export const MEMORY_MB_MAX = 2_048;
 const ONE_MACHINE = "only one host executes it, so there are no two results to compare";
 const NEEDS_LEVEL_3 = "its memory is copied only in a cluster that starts with --level 3";
 

@@ -19,7 +19,7 @@ import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts
 import { supportExcept } from "../support.ts";
 import { CHECKPOINTED, refuseUnfitForCheckpoints, UNSUPPORTED_AT_LEVEL_2 } from "./checkpoints.ts";
 import { type Image, readImage } from "./header.ts";
-import { bootCommand, copyCommand, QEMU } from "./qemu.ts";
+import { bootCommand, copyCommand, EMULATED_PACE, QEMU } from "./qemu.ts";
 
 const OPTIONS = { client: "", memoryMB: 1_024, cpus: 1, startMs: 300_000 } as const;
 const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
@@ -47,17 +47,9 @@ export function recordedImage(path: string): ImageGuest {
       steps: { ...NATIVE_EXCEPTIONS.steps, ...UNSUPPORTED_AT_LEVEL_2 },
       atLevel3: CHECKPOINTED,
     }),
-    // An emulated VM competes with its host for a whole processor, and serves few requests.
-    defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
+    ...EMULATED_PACE,
     bootMs: OPTIONS.startMs,
-    probePeriodMs: 50,
-    // These clients overwrite their keys. Beside so slow a probe, faster ones would leave most
-    // writes impossible to read back.
-    thinkMs: 200,
-    // A login on a cold, emulated processor takes seconds.
-    clientTimeoutMs: 20_000,
     clientCommand: () => null,
-    joinMs: 120_000,
     validate(spec) {
       native.validate?.(spec);
       refuseUnfitForCheckpoints(native.name, spec);

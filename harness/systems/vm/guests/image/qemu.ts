@@ -1,5 +1,6 @@
 /** The QEMU commands that copy an image onto the mirrored volume and boot from it. */
 import { accessSync, constants, statSync } from "node:fs";
+import { VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
 import type { Requirements } from "../../../adapter/adapter.ts";
 import type { GuestNode } from "../native/contract.ts";
 import type { Image } from "./header.ts";
@@ -12,6 +13,19 @@ export const QEMU: Requirements = {
 /** For an image that does not start under emulation. */
 export const EMULATED_PROCESSOR =
   "Without KVM the processor is x86-64-v2, so a system that needs v3, such as RHEL 10, cannot boot.";
+
+/** The members of a guest's definition that suit an emulated VM. */
+export const EMULATED_PACE = {
+  isEmulated: true,
+  // It competes with its host for a whole processor, and serves few requests.
+  defaults: { volumeBlocks: VOLUME_BLOCKS_MAX, failureTimeout: 1_000 },
+  probePeriodMs: 50,
+  // These clients overwrite their keys. Beside so slow a probe, faster ones would leave most
+  // writes impossible to read back.
+  thinkMs: 200,
+  // A login on a cold, emulated processor takes seconds.
+  clientTimeoutMs: 20_000,
+} as const;
 
 const KVM = "/dev/kvm";
 const NOBODY = 65_534;

@@ -5,6 +5,7 @@
 
 import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
 import type { Env } from "../../../../docker/file/deployment.ts";
+import { HarnessError } from "../../../../support/errors.ts";
 import {
   LOGIN_FILE,
   OUTLINE_VARIABLE,
@@ -19,13 +20,21 @@ import {
   limitsOfApplication,
   siteOfApplication,
 } from "../../../compose-guest/project/application.ts";
-import { chooseMembers, type Options, refuseGuest } from "../../../compose-guest/read/members.ts";
+import {
+  chooseMembers,
+  levelOf,
+  type Options,
+  refuseGuest,
+} from "../../../compose-guest/read/members.ts";
 import { shortNameOf, splitGuest } from "../../../compose-guest/read/name.ts";
 import type { ServiceGuest } from "../guest.ts";
+import { CHECKPOINTED, UNSUPPORTED_AT_LEVEL_2 } from "../image/checkpoints.ts";
+import { EMULATED_PACE } from "../image/qemu.ts";
 import type { NativeProgram } from "../native/contract.ts";
 import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";
 import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
-import { supportExcept } from "../support.ts";
+import { type Exceptions, supportExcept } from "../support.ts";
+import { inVm, VM_OPTIONS } from "./in-vm.ts";
 
 /** Stands for a client port that only the requests will show. It offers no built-in workload. */
 const UNKNOWN_CLIENT = "tcp://vm:1";
@@ -34,25 +43,29 @@ const IN_DOCKER = {
   instead:
     "Use --bed compose with `run` or `limits`. For a live cluster, use `faultline init --guest`.",
 };
-const TWO_HOSTS = {
-  why: "only the two hosts of the pair run its image",
-  instead: "Use Level 2 at one or two sites, or --guest postgres.",
+const EXCEPTIONS: Exceptions = {
+  ...NATIVE_EXCEPTIONS,
+  level3: undefined,
+  steps: { ...NATIVE_EXCEPTIONS.steps, ...UNSUPPORTED_AT_LEVEL_2 },
+  compose: undefined,
+  local: IN_DOCKER,
+  sim: IN_DOCKER,
+  ssh: IN_DOCKER,
 };
+/** A boot of the kernel and of every member under the emulator. */
+const VM_BOOT_MS = 120_000;
 
 /** Enough to check a stored run. The compose file is not read. */
 export function recordedService(guest: string): ServiceGuest {
   return {
     ...recordedNative(shortNameOf(splitGuest(guest).listed)),
     kind: "service",
-    ...supportExcept({
-      ...NATIVE_EXCEPTIONS,
-      level1: TWO_HOSTS,
-      dr: TWO_HOSTS,
-      compose: undefined,
-      local: IN_DOCKER,
-      sim: IN_DOCKER,
-      ssh: IN_DOCKER,
-    }),
+    ...supportExcept(EXCEPTIONS),
+    atLevel3: {
+      ...supportExcept({ ...EXCEPTIONS, ...CHECKPOINTED }),
+      ...EMULATED_PACE,
+      bootMs: VM_BOOT_MS,
+    },
     hasApplication: true,
     ports: [],
   };
@@ -67,7 +80,14 @@ export async function loadServiceGuest(guest: string, env: Env): Promise<Service
   const described = env[OUTLINE_VARIABLE];
   if (described !== undefined) {
     const outline = JSON.parse(described) as Outline;
-    return defineService(guest, outline.client, () => outline);
+    const definition = defineService(guest, outline.client, () => outline);
+    return {
+      ...definition,
+      validate(spec) {
+        definition.validate?.(spec);
+        requireContainersFor(levelOf(spec), outline);
+      },
+    };
   }
   const { readSource } = await import("../../../compose-guest/read/source.ts");
   const source = await readSource(guest, env, { isIsolated: true });
@@ -83,11 +103,19 @@ export async function loadServiceGuest(guest: string, env: Env): Promise<Service
     source,
     validate(spec) {
       definition.validate?.(spec);
-      const chosen = chooseMembers(source, spec.options);
+      const chosen = chooseMembers(source, spec.options, levelOf(spec));
       refuseGuest(chosen, problemsOfMembers(chosen));
       siteOfApplication(chosen, spec.options);
     },
   };
+}
+
+/** `FAULTLINE_LEVEL` may ask for a level whose containers faultline.yml does not have. */
+function requireContainersFor(wanted: number, { level = 2 }: Outline): void {
+  if (wanted === level || (wanted === 2 && level === 3)) return;
+  throw new HarnessError("BAD_SCENARIO", `faultline.yml was written for Level ${level}`, {
+    hint: `Run its \`faultline init\` again with --level ${wanted}.`,
+  });
 }
 
 /** @param outlineWith needs more than the client only in the controller, which starts the cluster */
@@ -107,8 +135,8 @@ function defineService(
   return {
     ...recorded,
     program,
-    options: APPLICATION_OPTIONS,
-    withOptions(options) {
+    options: { ...APPLICATION_OPTIONS, ...VM_OPTIONS },
+    withOptions(options, isCheckpointed) {
       const outline = outlineWith(options);
       const { client: given = "" } = options;
       const url = parseGuestUrl(String(given) || outline.client);
@@ -116,8 +144,9 @@ function defineService(
       const { ports = [], published = [], memberPorts = [], clientMember = "" } = outline;
       const { client, ...rest } = clientOfUrl(url, { loginFile: LOGIN_FILE });
       const application = { published, memberPorts, startMs: limitsOfApplication(options).startMs };
+      const hosted = { ...program, ...readinessOf(url), port: ports[0] ?? 0 };
       return {
-        program: { ...program, ...readinessOf(url), port: ports[0] ?? 0 },
+        ...(isCheckpointed ? inVm(hosted, ports, options) : { program: hosted }),
         ports,
         volumes: outline.volumes ?? [],
         supervised: { isContainer: true, clientMember, loginFile: LOGIN_FILE },

@@ -1,0 +1,38 @@
+# shellcheck shell=dash
+# Process 1 of the VM at Level 3. It does what host.sh and boot.sh do at Level 2.
+# /dev/vda is the mirrored volume, and disks.sh has built the other two disks.
+set -eu
+export PATH=/usr/sbin:/usr/bin:/bin
+run=/dev/shm/guest
+mount -t sysfs sys /sys
+mount -t tmpfs tmpfs /tmp
+mkdir /dev/shm
+mount -t tmpfs tmpfs /dev/shm
+# A virtio port takes a line at a time, and the serial console a byte.
+until [ -e /dev/vport0p2 ]; do usleep 10000; done
+exec >/dev/vport0p1 2>&1 4<>/dev/vport0p2
+trap 'status=$?; sync; echo "exit $status" >&4; sleep 0.2; reboot -f' EXIT
+
+mount -t ext4 -o noatime,noinit_itable /dev/vda /volume
+mount -t ext4 -o ro /dev/vdc /.faultline/roots/whole
+cp -a /plan /tmp
+# shellcheck disable=SC3045 # BusyBox has these.
+ulimit -n 1048576 -l unlimited
+echo 1 >/proc/sys/net/ipv4/ip_forward
+ip link set lo up
+ip address add 10.0.2.15/24 dev eth0
+ip link set eth0 up
+ip route add default via 10.0.2.2
+sh /scripts/network.sh 4>&-
+echo mounted >&4
+
+mkdir $run
+mkfifo $run/end
+{
+  # A read ends without a line while no host is connected.
+  until read -r _ <&4; do sleep 1; done
+  echo stop >$run/end
+  # Docker may kill the host before every member has stopped.
+  while sleep 1; do sync; done
+} &
+FAULTLINE_BOOT=vm unshare -pf --mount-proc busybox sh /scripts/supervisor.sh /volume/data -
