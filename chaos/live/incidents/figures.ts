@@ -2,20 +2,20 @@
 
 import { lengthOf } from "../../../harness/check/recovery/gaps.ts";
 import type { GapFigures } from "../../../harness/record/incidents.ts";
-import type { GapTally } from "./gaps.ts";
+import type { SiteDowntime } from "./gap-log.ts";
 
 /** The tally of the application's site, or without an application that of the best site. */
 export function headlineOf(
-  tallies: readonly GapTally[],
+  tallies: readonly SiteDowntime[],
   site: string | undefined,
-): GapTally | undefined {
+): SiteDowntime | undefined {
   if (site !== undefined) return tallies.find(({ longest }) => longest.site === site);
   return tallies.toSorted((left, right) => lengthOf(left.longest) - lengthOf(right.longest))[0];
 }
 
 /** @param tallies one for each site */
 export function figuresOf(
-  tallies: readonly GapTally[],
+  tallies: readonly SiteDowntime[],
   { site, resolutionMs }: { readonly site?: string | undefined; readonly resolutionMs: number },
 ): GapFigures {
   const headline = headlineOf(tallies, site);

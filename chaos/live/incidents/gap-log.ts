@@ -1,15 +1,34 @@
 /** The gaps in one kind of evidence, pings or writes, at each site and over one incident. */
 
+import {
+  downtimeOf,
+  type GapTally,
+  hasMissedReply,
+  tallyOf,
+} from "../../../harness/check/recovery/downtime.ts";
+import { lengthOf } from "../../../harness/check/recovery/gaps.ts";
 import type { Micros } from "../../../harness/record/types.ts";
-import { type Gap, type GapTally, isOutage, isSilence, SiteGaps, withGap } from "./gaps.ts";
+import { type Gap, isSilence, SiteGaps } from "./gaps.ts";
+import type { WriteLog } from "./write-log.ts";
+
+export interface SiteDowntime {
+  readonly longest: Gap;
+  readonly outages: number;
+  readonly outagesUs: Micros;
+  readonly isLowerBound: boolean;
+}
+
+type SiteTally = GapTally<Gap> & Pick<Gap, "isLowerBound">;
 
 export class GapLog {
   readonly sites = new Map<string, SiteGaps>();
   /** By site, the gaps of the open incident that can no longer change. */
-  readonly #settled = new Map<string, GapTally>();
+  readonly #settled = new Map<string, SiteTally>();
+  readonly #writeLog: WriteLog | undefined;
 
   /** @param periodMs when the first replies are due */
-  constructor(sites: readonly string[], now: Micros, periodMs: number) {
+  constructor(sites: readonly string[], now: Micros, periodMs: number, writeLog?: WriteLog) {
+    this.#writeLog = writeLog;
     for (const site of sites) this.sites.set(site, new SiteGaps(site, now, periodMs));
   }
 
@@ -34,24 +53,35 @@ export class GapLog {
 
   /** @param incidentFrom the start of the open incident, which keeps the sum of those gaps */
   forgetBefore(time: Micros, incidentFrom: Micros = Infinity): void {
-    const forgotten = [...this.sites.values()].flatMap((site) => site.forgetBefore(time));
-    tally(this.#settled, forgotten, incidentFrom);
+    for (const [name, site] of this.sites)
+      this.#settled.set(name, this.#tallyWith(name, site.forgetBefore(time), incidentFrom));
   }
 
-  /** Each site's gaps in the open incident, with the one that has not ended. */
-  tallies(incidentFrom: Micros, now: Micros): readonly GapTally[] {
-    const unfinished = this.waiting(now).map((gap) => ({
-      ...gap,
-      isLowerBound: gap.isLowerBound || isOutage(gap) || isSilence(gap),
-    }));
-    const tallies = new Map(this.#settled);
-    tally(tallies, this.ended(), incidentFrom);
-    tally(tallies, unfinished, -Infinity);
-    return [...tallies.values()];
+  /** Each site's downtime in the open incident so far. */
+  downtimes(incidentFrom: Micros, now: Micros): readonly SiteDowntime[] {
+    const waits = this.#writeLog?.waits(now) ?? [];
+    return [...this.sites].flatMap(([name, site]) => {
+      const waiting = site.waiting(now);
+      const ended = this.#tallyWith(name, site.ended(), incidentFrom);
+      const tally = tallyOf([waiting], ended);
+      const downtime = downtimeOf(tally, waits, this.#writeLog?.baselineWaitUs() ?? 0);
+      if (downtime === null) return [];
+      const { gap, span } = downtime;
+      const isOngoing =
+        hasMissedReply(waiting) || isSilence(waiting) || this.#writeLog?.hasHungWrite() === true;
+      return {
+        longest: { ...gap, from: span.from, to: span.to },
+        outages: Math.max(tally.missed, span === gap ? 0 : 1),
+        outagesUs: Math.max(tally.missedUs, span === gap ? 0 : lengthOf(span)),
+        isLowerBound: ended.isLowerBound || waiting.isLowerBound || isOngoing,
+      };
+    });
   }
-}
 
-function tally(tallies: Map<string, GapTally>, gaps: readonly Gap[], from: Micros): void {
-  for (const gap of gaps)
-    if (gap.to >= from) tallies.set(gap.site, withGap(tallies.get(gap.site), gap));
+  #tallyWith(site: string, gaps: readonly Gap[], incidentFrom: Micros): SiteTally {
+    const settled = this.#settled.get(site);
+    const own = gaps.filter(({ to }) => to >= incidentFrom);
+    const isLowerBound = settled?.isLowerBound === true || own.some((gap) => gap.isLowerBound);
+    return { ...tallyOf(own, settled), isLowerBound };
+  }
 }

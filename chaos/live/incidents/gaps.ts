@@ -1,14 +1,17 @@
-/** The gaps between one site's replies, and their sum during an incident. */
+/** Records when one site replied. harness/check/recovery/downtime.ts decides what the gaps mean. */
 
-import { lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
+import { type ProbeGap, replyDueBy } from "../../../harness/check/recovery/downtime.ts";
+import { lengthOf } from "../../../harness/check/recovery/gaps.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 
-/** A longer gap is an outage. It spans two observations of the cluster. */
-const OUTAGE_MIN_MS = 200;
+/** The time of two observations of the cluster. */
+const WITNESSED_US = 200_000;
 /** Without a reply for this long, and for two periods, the VM is down. */
 export const SILENT_US = 1_000_000;
 
-export interface Gap {
+export type Gap = RecordedGap & ProbeGap;
+
+interface RecordedGap {
   readonly site: string;
   readonly from: Micros;
   readonly to: Micros;
@@ -34,62 +37,36 @@ export interface Stall {
   readonly ifAnsweredAfter?: Micros;
 }
 
-export interface GapTally {
-  readonly longest: Gap;
-  readonly outages: number;
-  readonly outagesUs: Micros;
-  readonly isLowerBound: boolean;
-}
-
-/** The time by which the next reply comes if all is well. */
-const dueAt = ({ from, periodMs }: Gap): Micros => from + 1_500 * periodMs;
+const dueAt = ({ from, periodMs }: RecordedGap): Micros => replyDueBy(from, 1_000 * periodMs);
 
 export function isSilence(gap: Gap): boolean {
   return lengthOf(gap) > Math.max(SILENT_US, 2_000 * gap.periodMs);
 }
 
-/** A gap that a stall of the harness itself has caused is observed at most once, at its end. */
-export function isOutage(gap: Gap): boolean {
-  if (gap.hasFailure) return true;
-  return gap.observations > 1 && lengthOf(gap) > 1_000 * OUTAGE_MIN_MS && gap.to > dueAt(gap);
-}
-
-/** An outage counts in full. The pause of a slow probe must not hide a shorter outage. */
-function idleOf(gap: Gap): Micros {
-  if (isOutage(gap)) return 0;
-  return gap.observations > 1 ? 1_000 * gap.periodMs : lengthOf(gap);
-}
-
-export function withGap(tally: GapTally | undefined, gap: Gap): GapTally {
-  const { longest = gap, outages = 0, outagesUs = 0, isLowerBound = false } = tally ?? {};
-  // Without an outage, the longest pause is the bound on any that went unseen.
-  const hasOutage = outages > 0 || isOutage(gap);
-  return {
-    longest: longestOf([longest, gap], hasOutage ? idleOf : undefined) ?? gap,
-    outages: outages + (isOutage(gap) ? 1 : 0),
-    outagesUs: outagesUs + (isOutage(gap) ? lengthOf(gap) : 0),
-    isLowerBound: isLowerBound || gap.isLowerBound,
-  };
+/** Only two observations show that this process ran during a gap, so that its probe could send. */
+function withPause(gap: RecordedGap): Gap {
+  const isWitnessed = gap.observations > 1 && lengthOf(gap) > WITNESSED_US;
+  return { ...gap, pauseUs: isWitnessed ? 1_000 * gap.periodMs : lengthOf(gap) };
 }
 
 /** One site's recent gaps. They stay open to change, because a stall is reported after its start. */
 export class SiteGaps {
-  #ended: Gap[] = [];
+  #ended: RecordedGap[] = [];
   /** Since the last reply. Its `to` is infinite. */
-  #waiting: Gap;
+  #waiting: RecordedGap;
   /** The gap after the last reply that came during a stall. */
-  #hidden: Gap | undefined;
+  #hidden: RecordedGap | undefined;
 
   constructor(site: string, from: Micros, periodMs: number) {
     this.#waiting = gapFrom(site, from, periodMs);
   }
 
   ended(): readonly Gap[] {
-    return this.#ended;
+    return this.#ended.map(withPause);
   }
 
   waiting(now: Micros): Gap {
-    return { ...this.#waiting, to: Math.max(this.#waiting.from, now) };
+    return withPause({ ...this.#waiting, to: Math.max(this.#waiting.from, now) });
   }
 
   replied(at: Micros, periodMs: number, lateMs: number): void {
@@ -146,10 +123,12 @@ export class SiteGaps {
 
   /** Returns the gaps that it forgets. */
   forgetBefore(time: Micros): readonly Gap[] {
-    return this.#ended.splice(0, this.#ended.findLastIndex(({ to }) => to < time) + 1);
+    return this.#ended
+      .splice(0, this.#ended.findLastIndex(({ to }) => to < time) + 1)
+      .map(withPause);
   }
 }
 
-function gapFrom(site: string, from: Micros, periodMs: number): Gap {
+function gapFrom(site: string, from: Micros, periodMs: number): RecordedGap {
   return { site, from, to: Infinity, periodMs, lateMs: 0, observations: 0, isLowerBound: false };
 }

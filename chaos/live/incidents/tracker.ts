@@ -6,6 +6,7 @@
  * has recovered joins that incident, and a later one opens the next.
  */
 
+import { hasMissedReply } from "../../../harness/check/recovery/downtime.ts";
 import type { Failure } from "../../../harness/check/recovery/redundancy.ts";
 import type { RedundancyChange } from "../../../harness/check/recovery/redundancy-reports.ts";
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
@@ -14,8 +15,9 @@ import type { Micros, Stages } from "../../../harness/record/types.ts";
 import type { ProbeAnswer } from "../control/control.ts";
 import { figuresOf, headlineOf } from "./figures.ts";
 import { GapLog } from "./gap-log.ts";
-import { type Gap, isOutage, SILENT_US, type Stall } from "./gaps.ts";
+import { type Gap, SILENT_US, type Stall } from "./gaps.ts";
 import { LossTally } from "./loss-tally.ts";
+import { WriteLog } from "./write-log.ts";
 
 /** Something that was done to the cluster, or a process that ended. */
 export interface Cause {
@@ -82,6 +84,7 @@ interface Open {
 const keyOf = ({ label, at }: Cause): string => `${at} ${label}`;
 
 export class IncidentTracker {
+  readonly writeLog = new WriteLog();
   readonly #options: TrackerOptions;
   readonly #pings: GapLog;
   /** Null until the application has acknowledged a write. */
@@ -114,7 +117,7 @@ export class IncidentTracker {
   /** As `replied`, for a write of the application. */
   acknowledged(at: Micros, periodMs: number, lateMs = 0): void {
     const { site = "a" } = this.#options;
-    if (this.#writes === null) this.#writes = new GapLog([site], at, periodMs);
+    if (this.#writes === null) this.#writes = new GapLog([site], at, periodMs, this.writeLog);
     else this.#writes.sites.get(site)?.replied(at, periodMs, lateMs);
   }
 
@@ -150,6 +153,7 @@ export class IncidentTracker {
   excuse(from: Micros, to: Micros): void {
     if (this.#silentSites.length < this.#pings.sites.size) this.#excusedUntil = to;
     for (const { sites } of this.#logs()) for (const site of sites.values()) site.excuse(from, to);
+    this.writeLog.excuse(from, to);
   }
 
   /** The harness itself was stalled, and only now learns what happened meanwhile. */
@@ -182,7 +186,8 @@ export class IncidentTracker {
     this.#silentSites = silent;
     this.#areWritesSilent = (this.#writes?.observe(now) ?? []).length > 0;
     const isAnswered = silent.length === 0 || silent.length < this.#pings.sites.size;
-    this.#wasHealthy = isRedundant && isAnswered && !this.#areWritesSilent;
+    const isHung = this.#open?.writes != null && this.writeLog.hasHungWrite();
+    this.#wasHealthy = isRedundant && isAnswered && !this.#areWritesSilent && !isHung;
     const isTroubled = !isRedundant || silent.length > 0 || this.#areWritesSilent;
     this.#hasStarted ||= !isTroubled;
     if (this.#open === null && (fresh.length > 0 || (isTroubled && this.#hasStarted)))
@@ -193,7 +198,8 @@ export class IncidentTracker {
       tallyLosses(open, observation, changeAt);
       const own = open.causes.map(keyOf);
       const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
-      if (isTroubled || isCaused || this.#openGaps().some(isOutage)) open.troubledAt = now;
+      const isWaiting = isHung || this.#openGaps().some(hasMissedReply);
+      if (isTroubled || isCaused || isWaiting) open.troubledAt = now;
       open.isUnprotected = observation.isUnprotected === true;
       open.isUnchecked ||= observation.isUnchecked === true;
       this.#findStages(open);
@@ -214,11 +220,11 @@ export class IncidentTracker {
     const { from, startedAt, symptom, causes, writes, curve, losses } = this.#open;
     const { isUnprotected, isUnchecked, takeover } = this.#open;
     const { vm, site } = this.#options;
-    const pings = figuresOf(this.#pings.tallies(from, this.#observedAt), this.#options);
+    const pings = figuresOf(this.#pings.downtimes(from, this.#observedAt), this.#options);
     const gaps =
       writes === null
         ? pings
-        : { ...figuresOf(writes.tallies(from, this.#observedAt), { resolutionMs: 0 }), pings };
+        : { ...figuresOf(writes.downtimes(from, this.#observedAt), { resolutionMs: 0 }), pings };
     const end = curve.slice(-1).map((last) => heldUntil(last, this.#observedAt));
     return {
       vm,
@@ -240,10 +246,10 @@ export class IncidentTracker {
   /** The hosts' events may arrive after the first reply, so a recent outage is split again. */
   #findStages(open: Open): void {
     const now = this.#observedAt;
-    const tallies = (open.writes ?? this.#pings).tallies(open.from, now);
+    const tallies = (open.writes ?? this.#pings).downtimes(open.from, now);
     const outage = headlineOf(tallies, this.#options.site)?.longest;
-    if (outage === undefined || !isOutage(outage) || outage.to >= now) open.takeover = null;
-    else if (outage !== open.takeover?.outage || now - outage.to < SILENT_US)
+    if (outage === undefined || !hasMissedReply(outage) || outage.to >= now) open.takeover = null;
+    else if (outage.to !== open.takeover?.outage.to || now - outage.to < SILENT_US)
       open.takeover = { outage, stages: this.#options.stagesOf?.(outage) };
   }
 
@@ -257,6 +263,7 @@ export class IncidentTracker {
     const before = this.#points.filter(({ at }) => at <= from).slice(-1);
     const silence = this.#silentSites.length > 0 ? "loss of replies" : "failure of writes";
     for (const log of this.#logs()) log.beginIncident();
+    this.writeLog.beginIncident(from);
     return {
       from,
       startedAt: this.#options.wallTimeOf(from),
@@ -277,6 +284,7 @@ export class IncidentTracker {
 
   #close(): StoredIncident | null {
     const incident = this.current();
+    if (this.#open !== null) this.writeLog.endIncident(this.#open.troubledAt);
     this.#open = null;
     return incident && { ...incident, state: "over" };
   }

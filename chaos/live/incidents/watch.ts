@@ -233,6 +233,10 @@ export class IncidentWatch {
     const probe = new WriteProbe({
       session,
       pace: WRITE_PACE,
+      onSent: () => {
+        const end = this.#trackers.get(this.#firstVm)?.writeLog.sent(this.#now());
+        return (kind) => end?.(this.#now(), kind);
+      },
       onFailed: () => this.#trackers.get(this.#firstVm)?.writeFailed(),
       onAcknowledged: ({ periodMs, lateMs, latencyMs }) => {
         this.#trackers.get(this.#firstVm)?.acknowledged(this.#now(), periodMs, lateMs);

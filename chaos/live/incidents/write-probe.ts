@@ -16,6 +16,8 @@ export interface WriteOptions {
   /** Each call sends the write once. */
   readonly session: Pick<SystemSession, "invoke" | "close">;
   readonly pace: Pick<Pace, "quickMs" | "slowMs">;
+  /** Returns the function that learns how that write ended. */
+  readonly onSent?: () => (kind: Ending["kind"]) => void;
   readonly onAcknowledged: (reply: PingReply) => void;
   readonly onFailed?: () => void;
 }
@@ -82,13 +84,15 @@ export class WriteProbe {
     const previous = this.#last;
     const write: Write = { sentAt, outcome: "pending" };
     this.#last = write;
+    const onEnded = this.#options.onSent?.();
     const ending = await new Promise<Ending>((resolve) =>
       this.#options.session.invoke("touch", [], resolve),
     );
     if (this.#isStopped) return;
+    onEnded?.(ending.kind);
     write.outcome = ending.kind === "ok" ? "acknowledged" : "failed";
     if (ending.kind === "ok") this.#acknowledge(write, previous);
-    // A write that times out after a later one was acknowledged shows nothing new.
+    // A write that times out after a later one was acknowledged belongs to no gap.
     else if (sentAt > (this.#acknowledgedAt ?? 0) || write === this.#last) this.#fail(ending.error);
   }
 

@@ -56,19 +56,10 @@ export function paceAt(gaps: readonly Gap[], after: Micros, at: Micros): Micros 
   return recent.map(lengthOf).sort((left, right) => right - left)[PACE.times - 1] ?? 0;
 }
 
-/**
- * Selects the downtime, in a run and in a live cluster: the longest gap, and the first of equally
- * long ones. It can be applied to its own result and further gaps, so no caller has to keep them.
- *
- * @param idleOf the part of a gap in which a probe of varying pace had nothing to send
- */
-export function longestOf<Own extends Gap>(
-  gaps: readonly Own[],
-  idleOf: (gap: Own) => Micros = () => 0,
-): Own | null {
-  const waitOf = (gap: Own): Micros => lengthOf(gap) - idleOf(gap);
+/** The first of equally long ones. */
+export function longestOf<Own extends Gap>(gaps: readonly Own[]): Own | null {
   return gaps.reduce<Own | null>(
-    (best, gap) => (best === null || waitOf(gap) > waitOf(best) ? gap : best),
+    (best, gap) => (best === null || lengthOf(gap) > lengthOf(best) ? gap : best),
     null,
   );
 }

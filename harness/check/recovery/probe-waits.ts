@@ -9,11 +9,23 @@ import { percentile } from "../stats.ts";
 import type { FaultWindow, Gap } from "./gaps.ts";
 import { leastAround } from "./least-around.ts";
 
+/** A write that was acknowledged, or that the client gave up. A refused write has no wait. */
+export interface TimedWrite {
+  readonly sentAt: Micros;
+  readonly endedAt: Micros;
+  readonly isAnswered: boolean;
+}
+
+/** From when the reply was due until the write ended. */
+export type Wait = Gap & Pick<TimedWrite, "sentAt" | "isAnswered">;
+
 export interface Waits {
   /** Each runs from when a reply was due until the client got it or gave up. */
   readonly spans: readonly Gap[];
   /** The waits of acknowledged writes. */
-  readonly answered: readonly (Gap & { readonly tookUs: Micros })[];
+  readonly answered: readonly Wait[];
+  /** The baseline's median latency. */
+  readonly usualUs: Micros;
   /** The longest wait of the baseline, in microseconds. */
   readonly baselineLongest: number;
 }
@@ -23,41 +35,62 @@ export function givenUpAt(lines: readonly HistoryLine[]): ReadonlyMap<number, Mi
   return new Map(lines.flatMap((line) => (line.type === "info" ? [[line.op, line.at]] : [])));
 }
 
+export function timedWritesOf(
+  sent: readonly Operation[],
+  givenUp: ReadonlyMap<number, Micros>,
+): readonly TimedWrite[] {
+  return sent.flatMap(({ op, invokedAt: sentAt, end }) => {
+    const endedAt = end.kind === "ok" ? end.at : givenUp.get(op);
+    return endedAt === undefined ? [] : { sentAt, endedAt, isAnswered: end.kind === "ok" };
+  });
+}
+
 /** Longer than the client timeout, so the span includes writes that no outage delayed. */
-const AROUND: Micros = 2_500_000;
+export const AROUND: Micros = 2_500_000;
 /** Latency above this is never attributed to distance. */
 const DISTANT_MAX: Micros = 1_000_000;
 
 /**
- * A reply is due after the baseline's median latency or the latency floor at that time, so distance
- * does not count as downtime. Overlapping unanswered writes form one wait, because a client gives
- * up each after two seconds however long the stall is.
+ * A reply is due after the usual latency or the latency floor at that time, so distance does not
+ * count as downtime.
  */
-export function waitsOf(
-  sent: readonly Operation[],
-  { baseline, givenUp }: { readonly baseline: Gap; readonly givenUp: ReadonlyMap<number, Micros> },
-): Waits {
-  const isInBaseline = (at: Micros): boolean => at >= baseline.from && at < baseline.to;
-  const acked = sent.flatMap(({ invokedAt, end }) =>
-    end.kind === "ok" ? { at: invokedAt, took: end.at - invokedAt } : [],
-  );
-  const latencies = acked.flatMap(({ at, took }) => (isInBaseline(at) ? took : []));
-  const usual = percentile(latencies, 0.5) ?? 0;
-  const least = leastAround(acked, AROUND);
-  const dueAt = (invokedAt: Micros): Micros =>
-    invokedAt + Math.max(usual, Math.min(least(invokedAt), DISTANT_MAX));
-  const answered = acked.map(({ at, took }) => ({ from: dueAt(at), to: at + took, tookUs: took }));
-  const unanswered = sent.flatMap(({ op, invokedAt }): readonly Gap[] => {
-    const to = givenUp.get(op);
-    return to === undefined ? [] : [{ from: dueAt(invokedAt), to }];
+export function waitOfEach(writes: readonly TimedWrite[], usualUs: Micros): readonly Wait[] {
+  const latencies = writes
+    .filter(({ isAnswered }) => isAnswered)
+    .map(({ sentAt, endedAt }) => ({ at: sentAt, took: endedAt - sentAt }));
+  const least = leastAround(latencies, AROUND);
+  return writes.map(({ sentAt, endedAt, isAnswered }) => {
+    const from = sentAt + Math.max(usualUs, Math.min(least(sentAt), DISTANT_MAX));
+    return { from, to: endedAt, sentAt, isAnswered };
   });
-  const spans = [...answered, ...joined(unanswered)].filter(({ from, to }) => to > from);
+}
+
+/**
+ * Overlapping unanswered writes form one wait, because a client gives up each after its timeout
+ * however long the stall is. Those come last. It can be applied to its own result and later waits.
+ */
+export function spansOf(waits: readonly Wait[]): readonly Wait[] {
+  const answered = waits.filter(({ isAnswered }) => isAnswered);
+  const unanswered = waits.filter(({ isAnswered }) => !isAnswered);
+  return [...answered, ...joined(unanswered)].filter(({ from, to }) => to > from);
+}
+
+/** @param writes in the order in which they were sent */
+export function waitsOf(writes: readonly TimedWrite[], baseline: Gap): Waits {
+  const isInBaseline = (at: Micros): boolean => at >= baseline.from && at < baseline.to;
+  const latencies = writes
+    .filter(({ sentAt, isAnswered }) => isAnswered && isInBaseline(sentAt))
+    .map(({ sentAt, endedAt }) => endedAt - sentAt);
+  const usualUs = percentile(latencies, 0.5) ?? 0;
+  const waits = waitOfEach(writes, usualUs);
+  const answered = waits.filter(({ isAnswered }) => isAnswered);
+  const spans = spansOf(waits);
   const baselineLongest = spans.reduce(
     (longest, { from, to }) =>
       isInBaseline(from) && to < baseline.to ? Math.max(longest, to - from) : longest,
     0,
   );
-  return { spans, answered, baselineLongest };
+  return { spans, answered, usualUs, baselineLongest };
 }
 
 /**
@@ -77,8 +110,8 @@ export function openWait(
     0,
   );
   const isQueueMoving = answered.some(
-    ({ from, to, tookUs }) =>
-      (isInPace || tookUs <= DISTANT_MAX) &&
+    ({ from, to, sentAt }) =>
+      (isInPace || to - sentAt <= DISTANT_MAX) &&
       to <= until &&
       until - to <= toleranceUs &&
       to - from >= longest - toleranceUs,
@@ -87,12 +120,12 @@ export function openWait(
 }
 
 /** @param spans in the order of their starts */
-function joined(spans: readonly Gap[]): readonly Gap[] {
-  const found: Gap[] = [];
+function joined(spans: readonly Wait[]): readonly Wait[] {
+  const found: Wait[] = [];
   for (const span of spans) {
     const last = found.at(-1);
     if (last === undefined || span.from > last.to) found.push(span);
-    else found[found.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
+    else found[found.length - 1] = { ...last, to: Math.max(last.to, span.to) };
   }
   return found;
 }

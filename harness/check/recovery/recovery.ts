@@ -15,15 +15,8 @@ import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
 import { applicationMeter } from "./application.ts";
-import {
-  type FaultWindow,
-  type Gap,
-  gapsIn,
-  lengthOf,
-  longestOf,
-  paceAt,
-  windowOf,
-} from "./gaps.ts";
+import { downtimeOf, tallyOf } from "./downtime.ts";
+import { type FaultWindow, type Gap, gapsIn, lengthOf, paceAt, windowOf } from "./gaps.ts";
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { allowForPauses } from "./pauses.ts";
 import { openWait } from "./probe-waits.ts";
@@ -181,16 +174,15 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     observed.openWaitUs > GAP_FACTOR * Math.max(observed.baselineLongest, observed.baselineWait);
   const silentUs = Math.max(isDown ? openUs : 0, isStalled ? observed.openWaitUs : 0);
   const silence = silentUs === 0 ? {} : { silentMs: silentUs / 1_000 };
-  const served = longestOf(open === null ? observed.gaps : [...observed.gaps, open]);
-  if (served === null || (served === open && (isDown || observed.gaps.length === 0))) {
+  const gaps = open === null ? observed.gaps : [...observed.gaps, open];
+  const paced = gaps.map(({ from, to }) => ({ from, to, pauseUs: observed.period }));
+  const downtime = downtimeOf(tallyOf(paced), observed.waits, observed.baselineWait);
+  const isOpenLongest = open !== null && downtime?.gap === paced.at(-1);
+  if (downtime === null || (isOpenLongest && (isDown || observed.gaps.length === 0))) {
     const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
     return { ...named, ...unknown, stages: NO_STAGES, ...redundancy, otherGaps: [] };
   }
-  const wait = longestOf(observed.waits);
-  // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
-  const usual = Math.max(observed.period, observed.baselineWait);
-  const isWaitLonger = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
-  const longest = isWaitLonger ? wait : served;
+  const longest = downtime.span;
   const measuredMs = lengthOf(longest) / 1_000;
   const lagMs = worstLag(longest, observed.lags) / 1_000;
   const spacingMs = Math.max(observed.period, spacingIn(longest, observed.sent)) / 1_000;

@@ -5,7 +5,7 @@ import { type Operation, phaseStart } from "../operations.ts";
 import type { Gap } from "./gaps.ts";
 import type { LatencyRecord } from "./latency.ts";
 import { outside, type Pause, pausesIn, pausesOf, withoutHeld } from "./pauses.ts";
-import { givenUpAt, type Waits, waitsOf } from "./probe-waits.ts";
+import { givenUpAt, timedWritesOf, type Waits, waitsOf } from "./probe-waits.ts";
 
 /** A gap counts as an outage above this multiple of the longest baseline gap. */
 export const GAP_FACTOR = 5;
@@ -41,7 +41,7 @@ export function probesOf(
     const baselineLongest = Math.max(longestBaselineGap(acks, lines), period);
     const pauses = pausesOf(pausesIn(events), all, changes, GAP_FACTOR * baselineLongest);
     const sent = pauses.length === 0 ? all : withoutHeld(all, record.givenUp, pauses);
-    const waits = waitsOf(sent, record);
+    const waits = waitsOf(timedWritesOf(sent, record.givenUp), record.baseline);
     return { site, sent, givenUp: record.givenUp, acks, waits, pauses, baselineLongest };
   });
 }

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 
 export const FAULT_AT_MS = 20_000;
-const TIMEOUT_MS = 30_000;
+export const TIMEOUT_MS = 30_000;
 
 export const APPLICATIONS = fc.record({
   /** The latency until the fault. Above the probe's period, the writes overlap. */
@@ -18,22 +18,27 @@ export const APPLICATIONS = fc.record({
     }),
     { minLength: 1, maxLength: 3 },
   ),
+  /** The writes of one second after the first outage take this much longer than those around them. */
+  hangMs: fc.constantFrom<number>(0, 0, 6_000, 25_000),
   recovers: fc.constantFrom(true, true, true, false),
 });
 
 export type Application = typeof APPLICATIONS extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** One that does not recover refuses all writes in its last 3 s. */
-export function endOf({ outages }: Application): number {
-  return outages.reduce((at, { downMs, upMs }) => at + downMs + upMs, FAULT_AT_MS + 3_000);
+export function endOf({ outages, hangMs }: Application): number {
+  return outages.reduce((at, { downMs, upMs }) => at + downMs + upMs, FAULT_AT_MS + hangMs + 3_000);
 }
 
 export function replyTo(
   sentAt: number,
-  { coldMs, stallMs, warmMs, outages, recovers }: Application,
+  { coldMs, stallMs, warmMs, outages, hangMs, recovers }: Application,
 ): { readonly type: "ok" | "fail" | "info"; readonly at: number } {
   const due = sentAt + (sentAt < FAULT_AT_MS ? coldMs : warmMs);
   const at = due > 13_000 ? Math.max(due, 13_000 + stallMs) : due;
+  const hangsFrom = FAULT_AT_MS + (outages[0]?.downMs ?? 0) + 1_000;
+  if (hangMs > 0 && sentAt >= hangsFrom && sentAt < hangsFrom + 1_000)
+    return { type: "ok", at: at + hangMs };
   let from = FAULT_AT_MS;
   for (const { how, downMs, upMs } of outages) {
     if (at >= from && sentAt < from + downMs) {
@@ -43,5 +48,5 @@ export function replyTo(
     }
     from += downMs + upMs;
   }
-  return { type: recovers || at < from ? "ok" : "fail", at };
+  return { type: recovers || at < from + hangMs ? "ok" : "fail", at };
 }

@@ -4,15 +4,19 @@ import fc from "fast-check";
 import t from "tap";
 import { WRITE_PACE } from "../../../../chaos/live/incidents/pace.ts";
 import { IncidentTracker } from "../../../../chaos/live/incidents/tracker.ts";
+import { WriteLog } from "../../../../chaos/live/incidents/write-log.ts";
 import { WriteProbe } from "../../../../chaos/live/incidents/write-probe.ts";
+import { longestOf } from "../../../../harness/check/recovery/gaps.ts";
+import { type TimedWrite, waitsOf } from "../../../../harness/check/recovery/probe-waits.ts";
 import {
   APPLICATIONS,
   type Application,
   endOf,
   FAULT_AT_MS,
   replyTo,
+  TIMEOUT_MS,
 } from "../../../support/oracle/applications.ts";
-import { longestGap, timeToRedundancy, type Write } from "../../../support/oracle/figures.ts";
+import { downtime, timeToRedundancy, type Write } from "../../../support/oracle/figures.ts";
 import { sized } from "../../../support/size.ts";
 
 const DRAWS = { seed: 1, numRuns: sized({ small: 25, full: 500 }) };
@@ -60,7 +64,7 @@ function simulatedClock() {
   };
 }
 
-async function watch(application: Application, isCommand: boolean) {
+async function watch(application: Application, isCommand: boolean, fault = FAULT) {
   using clock = simulatedClock();
   const tracker = newTracker();
   const log: Write[] = [];
@@ -78,26 +82,37 @@ async function watch(application: Application, isCommand: boolean) {
     pace: WRITE_PACE,
     onAcknowledged: ({ periodMs, lateMs }) =>
       tracker.acknowledged(1_000 * performance.now(), periodMs, lateMs),
+    onSent: () => {
+      const end = tracker.writeLog.sent(1_000 * performance.now());
+      return (kind) => end(1_000 * performance.now(), kind);
+    },
     onFailed: () => tracker.writeFailed(),
   });
-  for (let ms = 100; ms <= endOf(application); ms += 100) {
+  const hasTimeouts =
+    application.recovers && application.outages.some(({ how }) => how === "drops");
+  const endMs = endOf(application) + (hasTimeouts ? TIMEOUT_MS : 0);
+  const ended = [];
+  for (let ms = 100; ms <= endMs; ms += 100) {
     await clock.advanceTo(ms);
     if (isCommand && ms === FAULT_AT_MS - 100) void probe.quicken();
-    const causes = ms < FAULT_AT_MS ? [] : [FAULT];
-    tracker.observe({ now: 1_000 * ms, causes, isRedundant: true, changedAt: 0 });
+    const causes = ms < FAULT_AT_MS ? [] : [fault];
+    ended.push(tracker.observe({ now: 1_000 * ms, causes, isRedundant: true, changedAt: 0 }));
   }
+  const until = 1_000 * performance.now();
   return {
-    incident: tracker.current(),
-    gapUs: longestGap(log, FAULT.at, 1_000 * performance.now()),
+    incident: tracker.current() ?? ended.findLast(Boolean),
+    range: downtime(log, { from: FAULT.at, until, periodUs: 1_000 * WRITE_PACE.slowMs }),
   };
 }
 
 await t.test("downtime, with cold starts, queues, several outages and no recovery", async (t) => {
   const property = fc.asyncProperty(APPLICATIONS, fc.boolean(), async (application, isCommand) => {
-    const { incident, gapUs } = await watch(application, isCommand);
-    assert.equal(incident?.downtimeMs, gapUs / 1_000);
-    assert.equal(incident.isLowerBound === true, !application.recovers);
-    assert.ok(Number(incident.outages) >= application.outages.length);
+    const { incident, range } = await watch(application, isCommand);
+    const [least, most] = range;
+    const ms = Number(incident?.downtimeMs);
+    assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
+    assert.equal(incident?.isLowerBound === true, !application.recovers);
+    assert.ok(Number(incident?.outages) >= application.outages.length);
   });
   await fc.assert(property, DRAWS);
   t.pass(`${DRAWS.numRuns} applications`);
@@ -105,12 +120,58 @@ await t.test("downtime, with cold starts, queues, several outages and no recover
 
 await t.test("a slow application has no outage, and one failed write is one", async (t) => {
   for (const ms of [2, 350, 800, 2_500]) {
-    const steady = { coldMs: ms, warmMs: ms, stallMs: 0, outages: [], recovers: true };
+    const steady = { coldMs: ms, warmMs: ms, stallMs: 0, hangMs: 0, outages: [], recovers: true };
     t.has((await watch(steady, true)).incident, { outages: 0 }, `${ms} ms`);
   }
   const outages = [{ how: "refuses" as const, downMs: 50, upMs: 3_000 }];
-  const brief = { coldMs: 2, warmMs: 2, stallMs: 0, outages, recovers: true };
+  const brief = { coldMs: 2, warmMs: 2, stallMs: 0, hangMs: 0, outages, recovers: true };
   t.has((await watch(brief, true)).incident, { outages: 1 });
+});
+
+await t.test("one hung write is the downtime, and its incident waits for it", async (t) => {
+  const quick = { coldMs: 2, warmMs: 2, stallMs: 0, hangMs: 0, outages: [], recovers: true };
+  const crash = { ...FAULT, isActive: false };
+  const outages = [{ how: "refuses" as const, downMs: 1_600, upMs: 3_000 }];
+  const late = await watch({ ...quick, outages, hangMs: 9_000 }, true, crash);
+  t.has(late.incident, { state: "over", downtimeMs: 9_000, isLowerBound: undefined });
+  const drops = [{ how: "drops" as const, downMs: 50, upMs: 3_000 }];
+  const lost = await watch({ ...quick, outages: drops }, true, crash);
+  t.has(lost.incident, { state: "over", downtimeMs: TIMEOUT_MS - 2, outages: 1 });
+  t.has((await watch({ ...quick, outages }, true, crash)).incident, { downtimeMs: 1_700 });
+});
+
+await t.test("a few recent writes give the same wait as a run's whole history", async (t) => {
+  const ending = fc.tuple(fc.integer({ min: 1, max: 8e6 }), fc.boolean());
+  const property = fc.property(fc.array(ending, { minLength: 100 }), (endings) => {
+    const writes = endings.map(([tookUs, isAnswered], index): TimedWrite => {
+      return { sentAt: 1e6 * index, endedAt: 1e6 * index + tookUs, isAnswered };
+    });
+    const log = new WriteLog();
+    log.beginIncident(0);
+    const ends = new Map<TimedWrite, ReturnType<WriteLog["sent"]>>();
+    const endBy = (now: number): void => {
+      for (const [{ endedAt, isAnswered }, end] of ends)
+        if (endedAt <= now) end(endedAt, isAnswered ? "ok" : "info");
+    };
+    for (const write of writes) {
+      endBy(write.sentAt);
+      ends.set(write, log.sent(write.sentAt));
+      assert.ok(log.size <= 30, `it holds ${log.size}`);
+    }
+    endBy(Infinity);
+    const { spans } = waitsOf(writes, { from: 0, to: 0 });
+    assert.deepEqual(longestOf(log.waits(Infinity)), longestOf(spans));
+  });
+  t.doesNotThrow(() => fc.assert(property, DRAWS));
+});
+
+await t.test("a write that an audit holds has not waited", async (t) => {
+  const tracker = newTracker();
+  tracker.writeLog.beginIncident(0);
+  const end = tracker.writeLog.sent(0);
+  tracker.excuse(0, 9e6);
+  end(9e6 + 2_000, "ok");
+  t.same(tracker.writeLog.waits(10e6), []);
 });
 
 await t.test("time to redundancy, with losses between two observations", async (t) => {
