@@ -13,6 +13,8 @@ import {
 
 /** A volume that all our containers mount: secret, process files and agent sockets. */
 export const STATE = "/state";
+/** The patterns of the secrets in a user's project, which each `docker compose up` writes. */
+export const PROJECT_SECRETS = `${STATE}/project-secrets`;
 /** Exists while a container is healthy. */
 export const HEALTH_FILE = "/tmp/healthy";
 export const PROXY_API: Endpoint = { address: "toxiproxy", port: 8474 };

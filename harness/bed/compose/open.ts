@@ -18,6 +18,7 @@ import { createProxyLinks, readProxyVersion } from "../proxy/proxy-links.ts";
 import { AgentClient } from "./agent-client.ts";
 import { CONTAINER_LOG } from "./agent-protocol.ts";
 import {
+  PROJECT_SECRETS,
   PROXY_API,
   planServices,
   requireContainers,
@@ -51,6 +52,7 @@ export async function openComposeBed(setup: BedSetup): Promise<RealBed> {
       plan,
       supervisor: agentSupervisor(agents, isKept),
       configDir: join(STATE, "config"),
+      projectSecrets: PROJECT_SECRETS,
       dataDirOf: volumeOf,
       addressFor: (node, address) =>
         listensOnAll && address === serviceOf(node) ? "0.0.0.0" : address,

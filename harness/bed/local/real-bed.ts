@@ -77,6 +77,8 @@ export interface Platform {
   readonly supervisor: Supervisor;
   /** Where the nodes find their configuration. Default: the bed's private folder. */
   readonly configDir?: string;
+  /** A file in which another process may have left the patterns of the user's secrets. */
+  readonly projectSecrets?: string;
   readonly dataDirOf: (node: string) => string;
   /** Default: links are tested from this machine. */
   readonly prober?: Prober;

@@ -7,8 +7,13 @@
 import { unescape as decoded } from "node:querystring";
 import { hideMatches } from "../../../node/native/secrets.ts";
 import { addSecretPattern, literalPattern } from "../../support/secrets.ts";
-import type { Config, Env } from "./deployment.ts";
+import type { Config, Env, ServiceConfig } from "./deployment.ts";
 import { contentOf, type Given, sourcesOf, type Variable } from "./sources.ts";
+
+/** The part of Compose's configuration that may hold secrets. */
+export interface Settings extends Pick<Config, "secrets" | "configs"> {
+  readonly services: Readonly<Record<string, Partial<ServiceConfig>>>;
+}
 
 const anyOf = (words: string): string => `(?:${words.trim().split(/\s+/).join("|")})`;
 
@@ -57,7 +62,7 @@ const LENGTH_MIN = 3;
  *
  * @param config absent before Compose has read the files
  */
-export function redactorOf(given: Given, env: Env, config?: Config): (text: string) => string {
+export function redactorOf(given: Given, env: Env, config?: Settings): (text: string) => string {
   const { text: source, variables: ofFiles } = sourcesOf(given, env);
   const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
   const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));
@@ -88,7 +93,7 @@ export function redactorOf(given: Given, env: Env, config?: Config): (text: stri
 function patternsOf(
   variables: readonly Variable[],
   source: string,
-  config: Config | undefined,
+  config: Settings | undefined,
 ): readonly RegExp[] {
   const secrets = variables.flatMap(([name, value]) =>
     secretsIn(name, value?.trim() ?? "", source),
@@ -112,7 +117,7 @@ function isSecretName(name: string): boolean {
 }
 
 /** The values that the containers get. They include those of files that `sourcesOf` has missed. */
-function variablesOf(config: Config | undefined): readonly Variable[] {
+function variablesOf(config: Settings | undefined): readonly Variable[] {
   const walk = (name: string, value: unknown): readonly Variable[] => {
     if (typeof value === "string") return [[name, value]];
     if (Array.isArray(value) && value.every((item) => typeof item === "string"))

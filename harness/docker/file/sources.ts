@@ -4,10 +4,12 @@
  */
 
 import { readFileSync, statSync } from "node:fs";
+import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { parseDocument } from "yaml";
 import type { Env } from "./deployment.ts";
+import { interpolated } from "./interpolation.ts";
 
 export interface Given {
   readonly files: readonly string[];
@@ -24,6 +26,9 @@ export interface Sources {
   readonly variables: readonly Variable[];
   /** The paths of those compose files. */
   readonly files: readonly string[];
+  /** The paths of the project's and the services' env files, and of the secrets. Some may not exist. */
+  readonly envFiles: readonly string[];
+  readonly secretFiles: readonly string[];
   /** The paths of the env files, secrets, configs and mounts that they name. Some may not exist. */
   readonly privateFiles: readonly string[];
 }
@@ -51,15 +56,23 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   );
   const texts = new Map<string, string>();
   const mentioned: string[] = [];
+  const ofServices: string[] = [];
+  const secretFiles: string[] = [];
   const visit = (file: string, folder: string): void => {
     if (texts.has(file)) return;
     texts.set(file, contentOf(file));
     const paths = (value: unknown): readonly string[] =>
       [value].flat().flatMap((file) => (typeof file === "string" ? resolve(folder, file) : []));
+    const filledIn = (value: unknown): readonly string[] =>
+      paths(typeof value === "string" && interpolated(value, env).replace(/^~(?=\/)/, homedir));
     const { include, services, secrets, configs } = fieldsOf(parsed(texts.get(file) ?? ""));
     for (const grant of [secrets, configs].flatMap((all) => Object.values(fieldsOf(all))))
       mentioned.push(...paths(fieldsOf(grant)["file"]));
     mentioned.push(...paths(Object.values(fieldsOf(services)).flatMap(filesOfService)));
+    for (const secret of Object.values(fieldsOf(secrets)))
+      secretFiles.push(...filledIn(fieldsOf(secret)["file"]));
+    for (const entry of Object.values(fieldsOf(services)).flatMap((it) => fieldsOf(it)["env_file"]))
+      ofServices.push(...filledIn(fieldsOf(entry)["path"] ?? entry));
     for (const entry of [include ?? []].flat()) {
       const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);
       const [inner = dirname(paths(path)[0] ?? file)] = paths(given);
@@ -79,6 +92,8 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
     text: [...texts.values()].join("\n"),
     variables,
     files: [...texts.keys()],
+    envFiles: [...new Set([...envFiles, ...ofServices])],
+    secretFiles,
     privateFiles: [...envFiles, ...mentioned],
   };
 }
@@ -96,7 +111,7 @@ function filesOfService(service: unknown): readonly unknown[] {
   ];
 }
 
-function parsed(text: string): unknown {
+export function parsed(text: string): unknown {
   try {
     return parseDocument(text, { merge: true }).toJS({ maxAliasCount: -1 });
   } catch {
@@ -105,6 +120,6 @@ function parsed(text: string): unknown {
   }
 }
 
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === "object" ? { ...value } : {};
 }

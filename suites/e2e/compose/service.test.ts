@@ -21,6 +21,12 @@ await t.test("the guest book survives the kill of a host", { skip, timeout: 600_
     await stack.up();
     const active = await stack.redundant();
     const pool = await guestbookClient(stack);
+    await t.rejects(pool.query("SELECT 'open-sesame, shown'::int"), /open-sesame/);
+    const log = await eventually(async () =>
+      /.*, shown.*/s.exec(await stack.compose(`logs host-${active}`)),
+    );
+    t.match(log[0], "[secret], shown", "the host's log hides the password that the guest printed");
+    t.notMatch(log[0], "open-sesame");
     const rows = await signThrough(pool, () => stack.compose(`kill host-${active}`));
     t.equal(await lostOf(pool, rows), 0, `none of ${rows.length} rows is lost`);
     const entries = `http://127.0.0.1:${await stack.port("app", 8_080)}/entries`;

@@ -1,19 +1,24 @@
 /**
  * Fails `docker compose up` if the generated file no longer matches the user's services, and hands
- * their health checks over. It runs in a one-off container, with the user's files under /sources.
- * Usage: main.js <Expected, as JSON> <the command that writes the file again>
+ * their health checks and secrets over. It runs in a one-off container, with the user's files under
+ * /sources.
+ * Usage: main.js <Expected, as JSON> <the command that writes the file again> [<SecretSources>]
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { PROJECT_SECRETS } from "../../../bed/compose/layout.ts";
+import { writeSecrets } from "../../../support/secrets-file.ts";
 import {
   changedSettings,
   type Expected,
   fingerprintOf,
   servicesIn,
+  valuesIn,
 } from "../manifest/fingerprint.ts";
 import { handOverFolderOf } from "../manifest/layout.ts";
 import { writtenCheckOf } from "../manifest/written-check.ts";
+import { type SecretSources, writtenRedactorOf } from "../manifest/written-secrets.ts";
 
-const [stored = "", command = ""] = process.argv.slice(2);
+const [stored = "", command = "", secretSources] = process.argv.slice(2);
 
 function textOf(name: string): string {
   const path = `/sources/${name}`;
@@ -37,6 +42,10 @@ for (const [service, fingerprint] of Object.entries(expected.members)) {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   writeFileSync(`${folder}/check.new`, JSON.stringify(writtenCheckOf(sources, process.env)));
   renameSync(`${folder}/check.new`, `${folder}/check`);
+}
+if (secretSources !== undefined) {
+  writtenRedactorOf(JSON.parse(secretSources) as SecretSources, valuesIn(process.env));
+  writeSecrets(PROJECT_SECRETS);
 }
 if (problems.length > 0) {
   process.stderr.write(

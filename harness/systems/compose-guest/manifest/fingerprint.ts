@@ -33,6 +33,18 @@ export type Fingerprint = Readonly<Record<string, string>>;
 /** Before a variable's name, in the environment of a one-off container. */
 export const VALUE_PREFIX = "VALUE_";
 
+/** The user's variables that are set, from such an environment. */
+export function valuesIn(
+  env: Readonly<Record<string, string | null | undefined>>,
+): Readonly<Record<string, string>> {
+  const values = Object.entries(env).flatMap(([name, value]) =>
+    name.startsWith(VALUE_PREFIX) && value
+      ? [[name.slice(VALUE_PREFIX.length), value] as const]
+      : [],
+  );
+  return Object.fromEntries(values);
+}
+
 /** The variables that the copied settings refer to. */
 export function variablesOf(sources: Sources): readonly string[] {
   const texts = [...settingsOf(sources).values()];
@@ -58,7 +70,7 @@ export function changedSettings(stored: Fingerprint, now: Fingerprint): readonly
 }
 
 /** Leaves out PWD, since the generated file has relative paths. */
-function variablesIn(text: string): readonly string[] {
+export function variablesIn(text: string): readonly string[] {
   return [...text.matchAll(/\$\$|\$\{?([A-Za-z_]\w*)/g)]
     .flatMap(([, name]) => name ?? [])
     .filter((name) => name !== "PWD");

@@ -4,6 +4,7 @@
  */
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { STATE } from "../../../bed/compose/layout.ts";
 import { contentOf } from "../../../docker/file/sources.ts";
 import {
   type Expected,
@@ -12,6 +13,7 @@ import {
   type Sources,
   servicesIn,
   VALUE_PREFIX,
+  valuesIn,
   variablesOf,
 } from "../manifest/fingerprint.ts";
 import { PROGRAMS, RUNTIME } from "../manifest/layout.ts";
@@ -22,7 +24,9 @@ import { literal, without } from "../read/compose-yaml.ts";
 import { listOf, pathIn } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";
 import type { Problem } from "../read/refusals.ts";
+import { VOLUME_PREFIX } from "../read/shipped.ts";
 import { HANDED_OVER, RUNTIME_VOLUME } from "./hand-over.ts";
+import { secretInputsOf } from "./secret-inputs.ts";
 
 /** The environment of the one-off service, as Compose fills it in. */
 export type Values = Readonly<Record<string, string | null>>;
@@ -102,7 +106,9 @@ export function problemsOfChecks(guest: ComposeGuest, values: Values): readonly 
 /** @param command writes the file again */
 export function checkOf(guest: ComposeGuest, values: Values, command: string): object {
   const { file, override, members, listed, config } = guest;
+  const secrets = secretInputsOf(guest, valuesIn(values));
   const paths = [
+    ...secrets.binds,
     ["compose", file],
     ["override", override],
     ...members.map((member) => [`dockerfile-${member.name}`, dockerfileOf(member)]),
@@ -118,11 +124,20 @@ export function checkOf(guest: ComposeGuest, values: Values, command: string): o
     ...(listed.length === 0 && { services: Object.keys(config.services) }),
   };
   return {
-    command: literal(["node", `${PROGRAMS}/check/main.js`, JSON.stringify(expected), command]),
+    command: literal([
+      "node",
+      `${PROGRAMS}/check/main.js`,
+      JSON.stringify(expected),
+      command,
+      JSON.stringify(secrets.sources),
+    ]),
     environment: Object.fromEntries(
-      sources.flatMap(variablesOf).map((name) => [VALUE_PREFIX + name, `\${${name}:-}`]),
+      [...sources.flatMap(variablesOf), ...secrets.variables].map((name) => [
+        VALUE_PREFIX + name,
+        `\${${name}:-}`,
+      ]),
     ),
-    volumes: [`${RUNTIME_VOLUME}:${RUNTIME}`, ...literal(mounts)],
+    volumes: [`${RUNTIME_VOLUME}:${RUNTIME}`, `${VOLUME_PREFIX}state:${STATE}`, ...literal(mounts)],
   };
 }
 

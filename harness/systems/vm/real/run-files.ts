@@ -14,7 +14,8 @@ import { vmName } from "../../../record/by-vm.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import { hasSecrets, sharedSecrets } from "../../../support/secrets.ts";
+import { hasSecrets } from "../../../support/secrets.ts";
+import { relaySecrets, writeSecrets } from "../../../support/secrets-file.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
 import { guestRouteOf } from "./guest-route.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
@@ -27,9 +28,9 @@ const OWNER_ONLY_FOLDER = 0o700;
 export interface RunFiles {
   readonly cluster: string;
   readonly secret: string;
-  /** By process name: the file given to it with `--file`. */
   /** Holds the patterns of the user's secrets, if there are any. */
   readonly secretsFile: string;
+  /** By process name: the file given to it with `--file`. */
   readonly processFiles: ReadonlyMap<string, string>;
   /** The first VM's files by host, in host order. */
   readonly disks: ReadonlyMap<string, string>;
@@ -92,8 +93,8 @@ export function writeRunFiles(
   try {
     mkdirSync(privateDir, { recursive: true, mode: OWNER_ONLY_FOLDER });
     writeFileSync(secretFile, secret, { mode: OWNER_ONLY });
-    if (hasSecrets())
-      writeFileSync(secretsFile, JSON.stringify(sharedSecrets()), { mode: OWNER_ONLY });
+    if (hasSecrets()) writeSecrets(secretsFile);
+    if (platform.projectSecrets !== undefined) relaySecrets(platform.projectSecrets, secretsFile);
     for (const [name, content] of files) {
       const replace = (key: string, value: unknown): unknown =>
         key === "address" && typeof value === "string"
