@@ -209,9 +209,10 @@ export class IncidentTracker {
   }
 
   /** A slow probe may not have missed a reply yet, so it takes a reply at each site. */
-  #hasRecovered({ troubledAt }: Open): boolean {
+  #hasRecovered({ troubledAt, writes }: Open): boolean {
     const hasReplied = this.#openGaps().every(({ from }) => from > troubledAt);
-    return hasReplied && this.#observedAt - troubledAt > SILENT_US;
+    const mayHang = writes !== null && !this.writeLog.haveEnded(troubledAt + SILENT_US);
+    return hasReplied && !mayHang && this.#observedAt - troubledAt > SILENT_US;
   }
 
   /** The open incident, with its figures so far. */

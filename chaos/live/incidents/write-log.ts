@@ -73,6 +73,10 @@ export class WriteLog {
     return this.#baseline.baselineLongest;
   }
 
+  haveEnded(sentBy: Micros): boolean {
+    return this.#writes.every(({ sentAt, end }) => end !== null || sentAt > sentBy);
+  }
+
   /** A write still waits, although a later one was acknowledged. */
   hasHungWrite(): boolean {
     return this.#timed(Infinity).some(({ endedAt }) => endedAt === Infinity);

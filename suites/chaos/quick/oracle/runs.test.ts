@@ -8,7 +8,12 @@ import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { APPLICATIONS, endOf, FAULT_AT_MS, replyTo } from "../../../support/oracle/applications.ts";
-import { downtime, lostWrites, timeToRedundancy } from "../../../support/oracle/figures.ts";
+import {
+  downtime,
+  longestGap,
+  lostWrites,
+  timeToRedundancy,
+} from "../../../support/oracle/figures.ts";
 import { requestsIn } from "../../../support/oracle/stored-run.ts";
 import { sized } from "../../../support/size.ts";
 
@@ -57,7 +62,10 @@ await t.test("downtime, with cold starts, queues, several outages and no recover
       periodUs: PERIOD_US,
     });
     const ms = Math.max(recovery[0]?.measuredMs ?? 0, recovery[0]?.silentMs ?? 0);
-    assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
+    // A run without a recovery has no downtime, and gives only its last gap.
+    if (recovery[0]?.measuredMs === null)
+      assert.equal(ms, longestGap(requestsIn(lines), FAULT_AT, until) / 1_000);
+    else assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
     if (!application.recovers) assert.notEqual(check.verdict, "pass");
     else if (application.outages.every(({ how }) => how !== "drops"))
       assert.equal(check.verdict, "pass");
