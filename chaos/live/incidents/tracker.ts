@@ -186,9 +186,9 @@ export class IncidentTracker {
     this.#silentSites = silent;
     this.#areWritesSilent = (this.#writes?.observe(now) ?? []).length > 0;
     const isAnswered = silent.length === 0 || silent.length < this.#pings.sites.size;
-    const isHung = this.#open?.writes != null && this.writeLog.hasHungWrite();
+    const isHung = this.writeLog.hasHungWrite();
     this.#wasHealthy = isRedundant && isAnswered && !this.#areWritesSilent && !isHung;
-    const isTroubled = !isRedundant || silent.length > 0 || this.#areWritesSilent;
+    const isTroubled = !isRedundant || silent.length > 0 || this.#areWritesSilent || isHung;
     this.#hasStarted ||= !isTroubled;
     if (this.#open === null && (fresh.length > 0 || (isTroubled && this.#hasStarted)))
       this.#open = this.#begin(fresh, isRedundant ? null : changeAt);
@@ -198,7 +198,7 @@ export class IncidentTracker {
       tallyLosses(open, observation, changeAt);
       const own = open.causes.map(keyOf);
       const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
-      const isWaiting = isHung || this.#openGaps().some(hasMissedReply);
+      const isWaiting = this.#openGaps().some(hasMissedReply);
       if (isTroubled || isCaused || isWaiting) open.troubledAt = now;
       open.isUnprotected = observation.isUnprotected === true;
       open.isUnchecked ||= observation.isUnchecked === true;

@@ -27,6 +27,8 @@ export class WriteLog {
   /** In the order in which they were sent. */
   #writes: Write[] = [];
   #baseline = { usualUs: 0, baselineLongest: 0 };
+  /** The first acknowledgement. Earlier writes waited for the application to start. */
+  #startedAt: Micros = Infinity;
   #healthySince: Micros = -Infinity;
   #incidentFrom: Micros = Infinity;
   /** They stand for the writes that were sent before `#settledUntil`. */
@@ -45,6 +47,7 @@ export class WriteLog {
     this.#writes.push(write);
     return (at, kind) => {
       write.end = { at, kind };
+      if (kind === "ok") this.#startedAt = Math.min(this.#startedAt, at);
     };
   }
 
@@ -79,7 +82,9 @@ export class WriteLog {
 
   /** A write still waits, although a later one was acknowledged. */
   hasHungWrite(): boolean {
-    return this.#timed(Infinity).some(({ endedAt }) => endedAt === Infinity);
+    return this.#timed(Infinity).some(
+      ({ sentAt, endedAt }) => endedAt === Infinity && sentAt >= this.#startedAt,
+    );
   }
 
   /** Those of the open incident. A hung write has waited until `now`. */

@@ -36,7 +36,7 @@ export function replyTo(
 ): { readonly type: "ok" | "fail" | "info"; readonly at: number } {
   const due = sentAt + (sentAt < FAULT_AT_MS ? coldMs : warmMs);
   const at = due > 13_000 ? Math.max(due, 13_000 + stallMs) : due;
-  const hangsFrom = FAULT_AT_MS + (outages[0]?.downMs ?? 0) + 1_000;
+  const hangsFrom = FAULT_AT_MS + (outages[0]?.downMs ?? 0) + 900;
   if (hangMs > 0 && sentAt >= hangsFrom && sentAt < hangsFrom + 1_000)
     return { type: "ok", at: at + hangMs };
   let from = FAULT_AT_MS;

@@ -91,7 +91,7 @@ async function watch(application: Application, isCommand: boolean, fault = FAULT
   const hasTimeouts =
     application.recovers && application.outages.some(({ how }) => how === "drops");
   const endMs = endOf(application) + (hasTimeouts ? TIMEOUT_MS : 0);
-  const ended = [];
+  const ended: ReturnType<IncidentTracker["observe"]>[] = [];
   for (let ms = 100; ms <= endMs; ms += 100) {
     await clock.advanceTo(ms);
     if (isCommand && ms === FAULT_AT_MS - 100) void probe.quicken();

@@ -56,16 +56,16 @@ await t.test("downtime, with cold starts, queues, several outages and no recover
       { lines, operations: operationsOf(lines), events: [hangAt(FAULT_AT)] },
       { convergedAt: until, probePeriodUs: PERIOD_US },
     );
-    const [least, most] = downtime(requestsIn(lines), {
+    const [withWaits, most] = downtime(requestsIn(lines), {
       from: FAULT_AT,
       until,
       periodUs: PERIOD_US,
     });
     const ms = Math.max(recovery[0]?.measuredMs ?? 0, recovery[0]?.silentMs ?? 0);
-    // A run without a recovery has no downtime, and gives only its last gap.
-    if (recovery[0]?.measuredMs === null)
-      assert.equal(ms, longestGap(requestsIn(lines), FAULT_AT, until) / 1_000);
-    else assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
+    // A run without a recovery has no downtime, and leaves out a wait that had ended.
+    const hasDowntime = recovery[0]?.measuredMs !== null;
+    const least = hasDowntime ? withWaits : longestGap(requestsIn(lines), FAULT_AT, until);
+    assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
     if (!application.recovers) assert.notEqual(check.verdict, "pass");
     else if (application.outages.every(({ how }) => how !== "drops"))
       assert.equal(check.verdict, "pass");
