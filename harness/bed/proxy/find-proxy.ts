@@ -1,11 +1,7 @@
-/**
- * Chooses the proxy through which a run's links pass: Toxiproxy, downloaded or built if need be, or
- * else the embedded proxy, Faultline's own implementation of the same API.
- */
-import { accessSync, constants } from "node:fs";
 import { delimiter, isAbsolute, join, resolve } from "node:path";
 import { HarnessError } from "../../support/errors.ts";
 import { builtFile } from "../../support/package-paths.ts";
+import { isExecutable } from "../../support/paths.ts";
 import { downloadProxy } from "./download-proxy.ts";
 import { installProxy, PROXY_VERSION } from "./install-proxy.ts";
 
@@ -140,14 +136,4 @@ function cacheFolder(env: Readonly<Record<string, string | undefined>>): string 
 export function findOnPath(name: string, path: string | undefined): string | null {
   const folders = (path ?? "").split(delimiter).filter(isAbsolute);
   return folders.map((folder) => join(folder, name)).find(isExecutable) ?? null;
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    // Missing or not executable.
-    return false;
-  }
 }

@@ -1,8 +1,9 @@
 /** Finds the programs that an adapter needs. */
-import { accessSync, constants, realpathSync, statSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { delimiter, dirname, resolve } from "node:path";
 import type { StartContext } from "../../rig/definition.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { isExecutable } from "../../support/paths.ts";
 import type { Adapter } from "./adapter.ts";
 
 type Env = StartContext["env"];
@@ -110,13 +111,4 @@ async function requireReachable(paths: readonly string[]): Promise<void> {
 
 function findIn(folders: readonly string[], program: string): string | undefined {
   return folders.map((folder) => resolve(folder, program)).find(isExecutable);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }

@@ -35,10 +35,6 @@ export function guestAddressOf(host: string): string {
   return `faultline-guest-${host}`;
 }
 
-export function isWithin(path: string, folder: string): boolean {
-  return `${path}/`.startsWith(`${folder}/`);
-}
-
 /** What the controller knows of the guest. It holds no secret. */
 export interface Outline {
   /** The URL of the port whose reply ends a boot. */

@@ -6,7 +6,7 @@ import { readdirSync, statSync } from "node:fs";
 import { posix } from "node:path";
 import type { Config, ServiceConfig } from "../../../docker/file/deployment.ts";
 import { kindOf } from "../../../docker/file/kinds.ts";
-import { isWithin } from "../manifest/layout.ts";
+import { isWithin } from "../../../support/paths.ts";
 import type { Mount } from "../manifest/manifest.ts";
 import { type GivenMount, listOf, mapOf, pathIn, targetOf } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";

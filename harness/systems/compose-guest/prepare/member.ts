@@ -1,7 +1,8 @@
 /** Joins a member's part of the manifest with what it has handed over. */
 import { existsSync, lstatSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { posix } from "node:path";
-import { handOverFolderOf, isWithin, ROOTS } from "../manifest/layout.ts";
+import { isWithin } from "../../../support/paths.ts";
+import { handOverFolderOf, ROOTS } from "../manifest/layout.ts";
 import type { Launch, Mount } from "../manifest/manifest.ts";
 import type { Invocation } from "../servers/server.ts";
 import { type Identity, identityOf } from "./identity.ts";

@@ -1,6 +1,6 @@
 /** Finds what keeps the cluster from joining the rest of a user's project. */
 import type { Config } from "../../../docker/file/deployment.ts";
-import { isWithin } from "../manifest/layout.ts";
+import { isWithin } from "../../../support/paths.ts";
 import { mirroredMountsOf } from "../plan/mounts.ts";
 import { listOf, namesOf, withDependencies } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";

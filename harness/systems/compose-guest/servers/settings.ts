@@ -3,7 +3,7 @@
  * `init` does so from the compose file and the image, and each host again when it starts.
  */
 import { posix } from "node:path";
-import { isWithin } from "../manifest/layout.ts";
+import { isWithin } from "../../../support/paths.ts";
 import type { Mount } from "../manifest/manifest.ts";
 import { etcd } from "./etcd.ts";
 import { mongodb } from "./mongodb.ts";

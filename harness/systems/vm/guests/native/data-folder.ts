@@ -6,8 +6,9 @@ import { execa } from "execa";
 import { BLOCK_SIZE, VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
+import { isWithin } from "../../../../support/paths.ts";
 import type { GuestFolders } from "./contract.ts";
-import { isWithin, KERNEL_FOLDERS } from "./machine-files.ts";
+import { KERNEL_FOLDERS } from "./machine-files.ts";
 
 /** @throws HarnessError BAD_SCENARIO if `data` is no folder that a volume can replace */
 export function foldersOf(guestFile: string, data: string): GuestFolders {

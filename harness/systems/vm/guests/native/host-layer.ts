@@ -23,7 +23,8 @@ import { dirname, join } from "node:path";
 import { execa } from "execa";
 import type { Isolation } from "../../../../../node/block/isolation-script.ts";
 import { VIEW } from "../../../../../node/block/isolation-script.ts";
-import { isWithin, KERNEL_FOLDERS, type Part, partsOfMachine } from "./machine-files.ts";
+import { isWithin } from "../../../../support/paths.ts";
+import { KERNEL_FOLDERS, type Part, partsOfMachine } from "./machine-files.ts";
 
 export interface LayerPlan {
   readonly layerDir: string;

@@ -1,6 +1,7 @@
 /** Divides this machine's files into the parts from which host-layer.ts builds a host's view. */
 import { lstatSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { isWithin } from "../../../../support/paths.ts";
 
 export interface Part {
   readonly path: string;
@@ -23,10 +24,6 @@ const OF_CONTAINERS =
 const TAKES_NO_OVERLAY =
   /^(autofs|nsfs|proc|sysfs|rpc_pipefs|vfat|exfat|fuse\.(gvfsd-fuse|portal))$/;
 const LOCKED_OPTIONS = ["nosuid", "nodev", "noexec"];
-
-export function isWithin(path: string, folder: string): boolean {
-  return join(path, "/").startsWith(join(folder, "/"));
-}
 
 /**
  * Parents precede their children. An overlay covers one file system, so root needs one for each
