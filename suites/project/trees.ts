@@ -29,6 +29,7 @@ const CONFIGURATION = [
   ".config",
   ".dependency-cruiser.cjs",
   ".gitignore",
+  ".knip.json",
   ".oxlintrc.json",
   "tsconfig.json",
 ];
