@@ -68,3 +68,8 @@ export async function withPlainPostgres<Value>(
     rmSync(cwd, { recursive: true, force: true });
   }
 }
+
+export async function transactionsPerSecond(server: Endpoint, seconds: number): Promise<number> {
+  const report = await clientTool("pgbench", server, `-n -c 8 -j 2 -T ${seconds}`.split(" "));
+  return Number(/^tps = ([\d.]+)/m.exec(report)?.[1]);
+}

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { runShopTable } from "../../tools/bench/service-table.ts";
+import { runShopTable } from "../../support/shop-table.ts";
 
 const options = { skip, timeout: 900_000 };
 t.setTimeout(2 * options.timeout);

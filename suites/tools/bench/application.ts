@@ -4,10 +4,9 @@ import { median } from "simple-statistics";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { runFaultline } from "../campaign/run-faultline.ts";
 import type { Bench } from "./bench.ts";
-import { atMost } from "./compose.ts";
+import { watchHostMemory } from "./memory.ts";
 import { releasedRoot } from "./released-build.ts";
-import { fact, type Row } from "./row.ts";
-import { watchHostMemory } from "./service.ts";
+import { atMost, fact, type Row } from "./row.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
 const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;

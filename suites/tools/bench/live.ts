@@ -12,14 +12,12 @@ import { waitFor } from "../../support/command.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs } from "../../support/servers.ts";
 import type { Bench } from "./bench.ts";
-import { cpuUsOf } from "./divergence-cost.ts";
 import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, figure, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
 const IDLE = { warmUpMs: 4_000, windowMs: 3_000 };
-/** The release to which the idle CPU is compared. */
-/** The most idle CPU of each command, against that release. */
+/** The most idle CPU of each command, against the last release. */
 const RATIOS_MAX = { up: 1.1, "up --console": 1.1, "up --guest postgres": 1.15 };
 const DAYS = 10;
 /** Besides one host crash. The commands are far above a usual day's, so that the logs rotate. */
@@ -192,4 +190,12 @@ function levelsOff(what: string, values: readonly number[], decimals: number): R
     isMet: ratio <= GROWTH_MAX,
     by: `${ratio.toFixed(2)} ×`,
   });
+}
+
+/** `schedstat` counts nanoseconds, where `stat` has only ticks of 10 ms. */
+function cpuUsOf(pid: number): number {
+  const times = readdirSync(`/proc/${pid}/task`).map((thread) =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10),
+  );
+  return times.reduce((sum, time) => sum + time, 0) / 1_000;
 }

@@ -15,45 +15,30 @@ import { application } from "./application.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
-import { clientPath } from "./client-path.ts";
-import { compose } from "./compose.ts";
-import { divergenceCost } from "./divergence-cost.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
-import { pageSize, startTime } from "./first-page.ts";
-import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
-import { history } from "./history.ts";
 import { images } from "./images.ts";
-import { isolation } from "./isolation.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { live } from "./live.ts";
 import { migrations } from "./lockstep.ts";
-import { finalAudit } from "./mirror/audit.ts";
-import { catchUp, plannedMove } from "./mirror/backlog.ts";
+import { catchUp } from "./mirror/backlog.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
 import { recoverySite } from "./mirror/recovery-site.ts";
 import { takeover } from "./mirror/takeover.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
-import { native, nativeKills } from "./native.ts";
+import { native } from "./native.ts";
 import { nativeSizes } from "./native-size.ts";
 import { nativeStalls } from "./native-stalls.ts";
-import { answerTime, loadTime, planning, questionTime } from "./planning.ts";
+import { planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
-import { publishedBugs } from "./published-bugs.ts";
-import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { realSites } from "./real-sites.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { writeSection } from "./section.ts";
-import { service } from "./service.ts";
-import { serviceTable } from "./service-table.ts";
-import { simulator } from "./simulator.ts";
 import { speed, testTime } from "./speed.ts";
-import { stacks } from "./stacks.ts";
 import { stalls } from "./stalls.ts";
-import { vary } from "./vary.ts";
 
 const WORST_STATUS = 1;
 const USAGE_STATUS = 4;
@@ -67,12 +52,6 @@ const GROUPS: Readonly<Record<string, Group>> = {
   headline: { title: "Failure of the active host, `local`", measure: headline },
   kills: { title: "Host crashes at Level 2, `local`", measure: kills },
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
-  "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
-  "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
-  "published-bugs": {
-    title: "Random plans against published bugs of NATS and Galera, `local`",
-    measure: publishedBugs,
-  },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
   "mirror-price": { title: "The price of the mirror, `local`", measure: mirrorPrice },
   "mirror-volume": {
@@ -80,14 +59,9 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: mirrorVolume,
   },
   takeover: { title: "PostgreSQL's recovery on the mirror, `local`", measure: takeover },
-  "final-audit": { title: "The final audit of PostgreSQL's disks, `local`", measure: finalAudit },
   "recovery-site": { title: "PostgreSQL with a recovery site, `local`", measure: recoverySite },
   "catch-up": { title: "Catch-up of a recovery site, `local`", measure: catchUp },
-  "planned-move": { title: "A planned move between the sites, `local`", measure: plannedMove },
-  "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },
-  "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
-  isolation: { title: "A program with its own files and network, `local`", measure: isolation },
   checkpoints: { title: "Redis in a VM image at Level 3, emulated, `local`", measure: checkpoints },
   images: { title: "The start and the uploads of a VM image, emulated, `local`", measure: images },
   "native-size": {
@@ -101,41 +75,24 @@ const GROUPS: Readonly<Record<string, Group>> = {
   stalls: { title: "Component failures at Level 2, `local`", measure: stalls },
   speed: { title: "Speed against the last release", measure: speed },
   "test-time": { title: "`npm test`", measure: testTime },
-  "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
-  "divergence-cost": {
-    title: "CPU cost of the divergence curve, `local`",
-    measure: divergenceCost,
-  },
   "resync-rate": { title: "Resync across a long link", measure: resyncRate },
   "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
   },
-  start: { title: "`npm start` on a built clone", measure: startTime },
-  "page-size": { title: "The page of all failover cases, `sim`", measure: pageSize },
-  history: { title: "The history of many builds", measure: history },
   checker: {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   live: { title: "A cluster that stays up, `local`", measure: live },
-  compose: { title: "The compose cluster", measure: compose },
-  vary: { title: "The cells of an experiment, `sim`", measure: vary },
   application: { title: "The guest book after a crash, `compose`", measure: application },
-  service: { title: "A compose service as the guest", measure: service },
-  stacks: { title: "Your own compose file", measure: stacks },
-  "service-table": { title: "The table of services and faults", measure: serviceTable },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },
   database: { title: "The default answer against PostgreSQL on the mirror", measure: database },
-  "question-time": { title: "Time to an answer in `sim`", measure: questionTime },
-  "load-time": { title: "Time to read a recorded load", measure: loadTime },
   capacity: { title: "Bandwidth and resync time against real packets", measure: capacity },
-  "answer-time": { title: "Time to a planner's answer, `local`", measure: answerTime },
-  simulator: { title: "Simulator speed", measure: simulator },
 };
 
 const say = (line: string): void => {

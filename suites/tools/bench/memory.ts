@@ -61,3 +61,28 @@ function slopeOf(samples: readonly number[]): number {
   }
   return below === 0 ? 0 : above / below;
 }
+
+/** The returned function ends the watch, and gives the peak of any host in a container, in MB. */
+export async function watchHostMemory(): Promise<() => number> {
+  const { processesWith } = await import("../../support/native.ts");
+  const peaks: number[] = [];
+  const timer = setInterval(
+    () => peaks.push(...processesWith("/app/dist/bin/host.js").map(peakMbOf)),
+    1_000,
+  ).unref();
+  return () => {
+    clearInterval(timer);
+    return peaks.length === 0 ? Number.NaN : Math.max(...peaks);
+  };
+}
+
+/** 0 if the process has just ended. */
+function peakMbOf(pid: string): number {
+  try {
+    const [, kibibytes = 0] =
+      /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
+    return (Number(kibibytes) * 1_024) / 1e6;
+  } catch {
+    return 0;
+  }
+}

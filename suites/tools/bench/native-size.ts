@@ -10,7 +10,6 @@ import type { Bench } from "./bench.ts";
 import { pidOf, residentMib } from "./memory.ts";
 import { type Side, withBuild } from "./mirror/builds.ts";
 import { RECOVERED_WITHIN } from "./native.ts";
-import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 
 const MB = 1_000_000;
@@ -41,10 +40,8 @@ interface Sizes {
 }
 
 export async function nativeSizes(bench: Bench): Promise<readonly Row[]> {
-  const releasedAt = await releasedRoot(bench.say);
-  const current = await atBothSizes(bench, packageRoot());
-  const released = await atBothSizes(bench, releasedAt);
-  const control = await atBothSizes(bench, packageRoot());
+  const current = await atBothSizes(bench);
+  const control = await atBothSizes(bench);
   return [
     ...current.small.memory,
     ...current.large.memory,
@@ -55,17 +52,21 @@ export async function nativeSizes(bench: Bench): Promise<readonly Row[]> {
         stagesRow(`Takeover ${load}, 100 MB`, current.small.takeovers(load)),
         stagesRow("… 4 GB", current.large.takeovers(load)),
         fact("… 4 GB against 100 MB, without the application's recovery", text, goal),
-        fact(`… that ratio in ${RELEASED}`, compareSizes(released, load).text),
-        fact("… that ratio in the same build, as a control", compareSizes(control, load).text),
+        fact("… that ratio on two more clusters, as a control", compareSizes(control, load).text),
       ];
     }),
   ];
 }
 
 /** One cluster runs at a time, with the default timeouts. Several probes would fill two cores. */
-async function atBothSizes(bench: Bench, root: string): Promise<Sizes> {
-  const small = await withBuild(root, "postgres", (side) => atSize(bench, side, 100), {});
-  const large = await withBuild(root, "postgres", (side) => atSize(bench, side, 4_000), {});
+async function atBothSizes(bench: Bench): Promise<Sizes> {
+  const small = await withBuild(packageRoot(), "postgres", (side) => atSize(bench, side, 100), {});
+  const large = await withBuild(
+    packageRoot(),
+    "postgres",
+    (side) => atSize(bench, side, 4_000),
+    {},
+  );
   return { small, large };
 }
 
@@ -151,8 +152,6 @@ async function atSize(bench: Bench, { cluster, at: vm }: Side, megabytes: number
   const size = `${written().toFixed(0)} MB written`;
   const before = resident("a");
   const repair = await repairDisk(cluster, () => Math.max(resident("a"), resident("b")));
-  // Release 0.8.0 arms twice after a repair, and cannot fail over in between.
-  await cluster.run(1_000);
   await takeOver(cluster);
   const after = resident("b");
   const loads: Load[] = ["after the bulk load"];

@@ -4,9 +4,12 @@
  */
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
-import { clientTool, withPlainPostgres } from "../../support/plain-postgres.ts";
+import {
+  clientTool,
+  transactionsPerSecond,
+  withPlainPostgres,
+} from "../../support/plain-postgres.ts";
 import type { Bench } from "./bench.ts";
-import { interruptionRows } from "./interruption.ts";
 import { fact, figure, type Row } from "./row.ts";
 import { resultOf, withRecords } from "./scenario-batch.ts";
 
@@ -34,40 +37,6 @@ export function withPostgres<Value>(
   });
 }
 
-export function nativeKills(bench: Bench): Promise<readonly Row[]> {
-  const count = bench.count(5, 50);
-  return withPostgres({}, async (cluster) => {
-    await cluster.load("bank");
-    for (let kill = 1; kill <= count; kill += 1) {
-      bench.say(`native: kill ${kill} of ${count}`);
-      await cluster.run(1_000);
-      const fault = await cluster.inject({ fault: "restart-host", on: "active" });
-      await cluster.waitFor("served", RECOVERED_WITHIN);
-      await cluster.run(1_000);
-      await fault.heal();
-      await cluster.waitFor("redundant", RECOVERED_WITHIN);
-    }
-    const { checks, lost, recovery } = await cluster.finish();
-    const wanted = ["durability", "bank", "file-system", "divergence-at-end"];
-    const passed = checks.filter(({ verdict }) => verdict === "pass").map(({ name }) => name);
-    const problems = checks.filter(({ verdict }) => verdict !== "pass");
-    const found = [
-      `${lost.acknowledged} lost; ${passed.length} of ${checks.length} checks passed`,
-      ...problems.map(({ name, why }) => `${name}: ${why}`),
-    ];
-    const isMet =
-      wanted.every((name) => passed.includes(name)) &&
-      problems.every(({ verdict }) => verdict !== "fail");
-    return [
-      fact(`${count} kills of the active host under \`bank\``, found.join("; "), {
-        target: "0 lost, right totals, clean file systems",
-        isMet,
-      }),
-      ...interruptionRows("PostgreSQL", recovery, []),
-    ];
-  });
-}
-
 async function slopes(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const [guest, [wanted, within]] of Object.entries(SLOPES)) {
@@ -88,10 +57,8 @@ async function slopes(bench: Bench): Promise<readonly Row[]> {
 /** One cluster is protected and unprotected in turns, so both sides have the same data. */
 function throughput(bench: Bench): Promise<readonly Row[]> {
   const [seconds, scale] = [bench.count(5, 15), 8];
-  const tps = async (at: Parameters<typeof clientTool>[1]): Promise<number> => {
-    const text = await clientTool("pgbench", at, `-n -c 8 -j 2 -T ${seconds}`.split(" "));
-    return Number(/^tps = ([\d.]+)/m.exec(text)?.[1]);
-  };
+  const tps = (at: Parameters<typeof clientTool>[1]): Promise<number> =>
+    transactionsPerSecond(at, seconds);
   return withPostgres({}, (cluster, vm) =>
     withPlainPostgres(async (plain) => {
       for (const at of [vm, plain]) await clientTool("pgbench", at, ["-i", "-s", String(scale)]);

@@ -2,7 +2,6 @@
 
 import { VOLUME_BLOCKS } from "../../../chaos/plan/choices.ts";
 import { workloadFor } from "../../../chaos/plan/workloads.ts";
-import type { RunEvent } from "../../../harness/record/types.ts";
 import type { ClusterSpec, PairRig, WorkloadSpec } from "../../../harness/rig/rig.ts";
 import { isRedundant } from "../../../harness/systems/pair/pair-state.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
@@ -35,16 +34,4 @@ export async function until(rig: PairRig, what: string, condition: () => boolean
 
 export function untilRedundant(rig: PairRig): Promise<void> {
   return until(rig, "redundant", () => isPairRedundant(rig));
-}
-
-/** Of the newest resync since this instant: its source's `started`, and its `done`. */
-export function resyncSince(
-  events: readonly RunEvent[],
-  since: number,
-): { readonly from: number; readonly to: number } {
-  const said = events.filter(({ what, at }) => what === "resync" && at >= since);
-  const from = said.findLast((event) => event["state"] === "started")?.at;
-  const to = said.findLast((event) => event["state"] === "done")?.at;
-  if (from === undefined || to === undefined) throw new Error("no resync went to its end");
-  return { from, to };
 }

@@ -13,8 +13,7 @@ import type { RunEvent } from "../../../harness/record/types.ts";
 import { answerAt, answerOf } from "../../../reports/limits/direct-answer.ts";
 import { measuredRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import type { Bench } from "./bench.ts";
-import { atMost } from "./compose.ts";
-import { fact, type Row } from "./row.ts";
+import { atMost, fact, type Row } from "./row.ts";
 
 /** The default of suites/support/sites/with-sites. */
 const RTT_MS = 5;

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 
-export const RELEASED = "15d05feb";
+export const RELEASED = "bbc9cac5";
 
 /** `FAULTLINE_RELEASED` names a built checkout. Otherwise one is built from git, once. */
 export async function releasedRoot(

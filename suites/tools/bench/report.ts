@@ -44,5 +44,5 @@ export function renderFigures(
   const shown = rows
     .filter(({ what }) => selection.rows.test(what))
     .map(({ what, found, cells = [found] }) => [what, ...cells]);
-  return shown.length === 0 ? null : blocks(`## ${title}`, table(columns, shown), conditions);
+  return shown.length === 0 ? null : blocks(`### ${title}`, table(columns, shown), conditions);
 }

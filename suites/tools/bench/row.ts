@@ -113,3 +113,7 @@ export function within(what: string, values: readonly number[], min: number, max
     isMet: values.every((value) => value >= min && value <= max),
   });
 }
+
+export function atMost(what: string, value: number, max: number): Row {
+  return fact(what, value.toPrecision(3), { target: `≤ ${max}`, isMet: value <= max });
+}

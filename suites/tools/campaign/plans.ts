@@ -56,7 +56,7 @@ export function nextSeed(rows: readonly PlansRow[], level: number): number {
 export function renderPlans(rows: readonly PlansRow[]): string {
   const latest = LEVELS.flatMap((level) => rows.findLast((row) => row.level === level) ?? []);
   return [
-    "## Random plans",
+    "### Random plans",
     "",
     "The latest `npm run campaign -- --plans --level <level>` for each level, with profile `everything`.",
     "",

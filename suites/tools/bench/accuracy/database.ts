@@ -43,12 +43,7 @@ const QUESTIONS: readonly Question[] = [
 ];
 const TOLERANCE = 0.1;
 
-export const DATABASE_COLUMNS = [
-  "Question",
-  "Rate × round trip",
-  ...PREDICTION_COLUMNS,
-  ...PREDICTION_COLUMNS.slice(1).map((name) => `With \`fio\`: ${name.toLowerCase()}`),
-];
+export const DATABASE_COLUMNS = ["Question", ...PREDICTION_COLUMNS, "With `fio`: error; answers"];
 
 const flagsOf = ([request, rttMs, rate]: Question) => ({
   request,
@@ -83,8 +78,7 @@ export function database(bench: Bench, questions = QUESTIONS): Promise<readonly 
       const measuredMs = samples[index] ?? [];
       const assumed = await predict(flagsOf(question), metric, measuredMs, folder);
       const stated = await predict({ ...flagsOf(question), flush }, metric, measuredMs, folder);
-      const load = ((rate * rttMs) / 1_000).toFixed(1);
-      const cells = [load, ...assumed.cells, ...stated.cells.slice(1)];
+      const cells = [...assumed.cells, stated.cells.slice(2).join("; ")];
       byDefault.push(assumed);
       withFio.push(stated);
       rows.push({

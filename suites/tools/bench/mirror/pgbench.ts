@@ -2,9 +2,12 @@
 import { execa } from "execa";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import { clientTool, withPlainPostgres } from "../../../support/plain-postgres.ts";
+import {
+  clientTool,
+  transactionsPerSecond,
+  withPlainPostgres,
+} from "../../../support/plain-postgres.ts";
 import type { Bench } from "../bench.ts";
-import { transactionsPerSecond } from "../client-path.ts";
 import type { Row } from "../row.ts";
 import { type Side, withBothBuilds } from "./builds.ts";
 import { type Server, startOnNbdkit, startToxiproxy, startWithStandby } from "./references.ts";

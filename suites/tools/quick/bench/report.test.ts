@@ -17,7 +17,7 @@ await t.test("targets and unselected rows go to the terminal only", (t) => {
   t.match(renderGroup(group, "At abc."), /300 ms \| ≤ 250 \| \*\*missed.*CPU/s);
   t.equal(
     renderFigures(group, "At abc.", { rows: /^downtime/ }),
-    "## Kills\n\n| Measurement | Result |\n|---|---|\n| downtime | 300 ms |\n\nAt abc.",
+    "### Kills\n\n| Measurement | Result |\n|---|---|\n| downtime | 300 ms |\n\nAt abc.",
   );
   const failed = { title: "Kills", rows: [unmeasured("group kills", "no proxy")] };
   t.equal(renderFigures(failed, "At abc.", { rows: /^downtime/ }), null);
