@@ -21,6 +21,8 @@ const REDUNDANT_WITHIN_MS = 10_000;
 const FIRST_COPY_MS = 1_800_000;
 /** Time to copy a checkpointed VM's memory to the standby. */
 const JOIN_MS = 120_000;
+/** A standby that stalled during a compose guest's set-up must copy what it missed. */
+const SET_UP_COPY_MS = 120_000;
 /** Allowance for handshake, registration, first resync and lockstep join. */
 const START_ROUND_TRIPS = 100;
 /** Time to stop the clients and read every key, without link delay. */
@@ -41,6 +43,7 @@ export function redundantWithinMs(topology: Topology): number {
     bootDelayMs +
     joinMs +
     firstCopyMs +
+    (guest.kind === "service" ? SET_UP_COPY_MS : 0) +
     START_ROUND_TRIPS * roundTripMs
   );
 }

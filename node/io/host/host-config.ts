@@ -43,6 +43,7 @@ export function configOf(vm: VmFile, file: HostFile, built: BuiltMachine): HostC
     machine: buildOf(vm, file, built),
     traits: built.machine.traits,
     bootDelay: vm.bootDelayMs,
+    hasSetUp: vm.native?.clientMember !== undefined,
     timing: file.timing,
     dr: file.dr,
   };

@@ -68,6 +68,7 @@ export function armIfDue(host: HostState): void {
   if (resyncSourceOf(session) === host.config.host || session.isLeaving) return;
   // An elected active host needs no lease.
   if (host.vm.kind === "running" && host.lease.acksLateSince !== null) return;
+  if (isSettingUp(host) && resyncSourceOf(session) === null && !session.isLeaveSent) return;
   const service = servicesReachedByBoth(host, session)[0];
   if (service === undefined || service.record === null) {
     if (mayStayArmed(host.config) || shouldMoveElection(host, session))
@@ -88,6 +89,16 @@ export function armIfDue(host: HostState): void {
     deadline: host.now + host.config.timing.stepTimeout,
     asked: { service: service.id, conn: service.conn, request },
   };
+}
+
+/**
+ * The guest's first boot has not served yet. A takeover would protect no client, and after a mere
+ * stall of this host it would abort the set-up.
+ */
+function isSettingUp({ config, vm, pageNext }: HostState): boolean {
+  if (config.hasSetUp !== true) return false;
+  if (vm.kind === "none") return pageNext.vmBoot === null;
+  return vm.vmBoot.n === 1 && (vm.kind === "booting" || !vm.isAnnounced);
 }
 
 /**

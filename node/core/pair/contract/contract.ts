@@ -97,6 +97,8 @@ export interface HostConfig {
   readonly traits?: MachineTraits | undefined;
   /** Models a longer guest boot; 0: none. */
   readonly bootDelay: Milliseconds;
+  /** The first boot runs a set-up that may not survive a crash, so the pair arms only after it. */
+  readonly hasSetUp?: boolean | undefined;
   readonly timing: Timing;
   /** Read by the wrapper in node/core/dr/host, which also takes the WAN events and DR commands. */
   readonly dr?: DrConfig | undefined;

@@ -91,7 +91,9 @@ interface Ends {
 export const MACHINE = { guest: "g", abi: 1, memoryPages: 1, engine: "e", processor: "p" };
 
 export type Policies = Pick<HostConfig, "release" | "mismatch"> &
-  Partial<Pick<HostConfig, "bootDelay" | "peerLoss" | "policy" | "preferred" | "services">>;
+  Partial<
+    Pick<HostConfig, "bootDelay" | "hasSetUp" | "peerLoss" | "policy" | "preferred" | "services">
+  >;
 
 export interface World {
   readonly timing: Timing;
