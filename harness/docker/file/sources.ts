@@ -29,6 +29,8 @@ export interface Sources {
   /** The paths of the project's and the services' env files, and of the secrets. Some may not exist. */
   readonly envFiles: readonly string[];
   readonly secretFiles: readonly string[];
+  /** The paths of the Dockerfiles that they build. */
+  readonly dockerfiles: readonly string[];
   /** The paths of the env files, secrets, configs and mounts that they name. Some may not exist. */
   readonly privateFiles: readonly string[];
 }
@@ -58,6 +60,7 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const mentioned: string[] = [];
   const ofServices: string[] = [];
   const secretFiles: string[] = [];
+  const dockerfiles: string[] = [];
   const visit = (file: string, folder: string): void => {
     if (texts.has(file)) return;
     texts.set(file, contentOf(file));
@@ -73,6 +76,9 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
       secretFiles.push(...filledIn(fieldsOf(secret)["file"]));
     for (const entry of Object.values(fieldsOf(services)).flatMap((it) => fieldsOf(it)["env_file"]))
       ofServices.push(...filledIn(fieldsOf(entry)["path"] ?? entry));
+    dockerfiles.push(
+      ...Object.values(fieldsOf(services)).flatMap((service) => dockerfileOf(service, folder)),
+    );
     for (const entry of [include ?? []].flat()) {
       const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);
       const [inner = dirname(paths(path)[0] ?? file)] = paths(given);
@@ -94,8 +100,18 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
     files: [...texts.keys()],
     envFiles: [...new Set([...envFiles, ...ofServices])],
     secretFiles,
+    dockerfiles,
     privateFiles: [...envFiles, ...mentioned],
   };
+}
+
+function dockerfileOf(service: unknown, folder: string): readonly string[] {
+  const { build } = fieldsOf(service);
+  const fields = typeof build === "string" ? { context: build } : fieldsOf(build);
+  const { context = ".", dockerfile = "Dockerfile" } = fields;
+  if (build === undefined || "dockerfile_inline" in fields) return [];
+  if (typeof context !== "string" || typeof dockerfile !== "string") return [];
+  return [resolve(folder, context, dockerfile)];
 }
 
 function filesOfService(service: unknown): readonly unknown[] {

@@ -77,14 +77,23 @@ function bodyLines(lines: readonly Line[], type: string, sources: Sources): read
   });
 }
 
+/** The file that a line `< ./file` names. Undefined for any other line. */
+export function parseInclude(
+  text: string,
+  folder: string,
+): { readonly file: string; readonly encoding: string } | undefined {
+  const [, encoding = "", path] = /^<(?:@(\w*))?\s+(\S.*)/.exec(text) ?? [];
+  if (path === undefined) return undefined;
+  return { file: resolve(folder, path.trim().replaceAll("\\", "/")), encoding };
+}
+
 /** The text of `< ./file`. Undefined for any other line. */
 function included(line: Line, { folder, inputs }: Sources): string | undefined {
-  const [, encoding, path] = /^<(?:@(\w*))?\s+(\S.*)/.exec(line.text) ?? [];
-  if (path === undefined) return undefined;
+  const include = parseInclude(line.text, folder);
+  if (include === undefined) return undefined;
   try {
-    const file = resolve(folder, path.trim().replaceAll("\\", "/"));
-    const text = inputs.text(file);
-    if (/^(utf8)?$/.test(encoding ?? "") && !/[\0\ufffd]/.test(text)) return text;
+    const text = inputs.text(include.file);
+    if (/^(utf8)?$/.test(include.encoding) && !/[\0\ufffd]/.test(text)) return text;
     throw new Error("only files of UTF-8 text can be sent");
   } catch (error: unknown) {
     throw mistake(line, messageOf(error));

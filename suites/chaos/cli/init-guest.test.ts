@@ -121,6 +121,20 @@ await t.test("each needed file that Git ignores is named, until it is tracked", 
   t.notMatch((await init(cwd, STACK)).notes.join(), "Git ignores");
 });
 
+await t.test("so are an ignored Dockerfile, and the body of a request", async (t) => {
+  const cwd = t.testdir({
+    ".gitignore": "Dockerfile*\n*.json\n",
+    "compose.yml":
+      "services: { db: {}, app: { build: app }, job: { build: { dockerfile: Dockerfile.job } } }",
+    "requests.http": "POST http://app/{{FILL_IN}}\r\n\r\n<@ ./entry.json\r\n",
+    app: { Dockerfile: "" },
+    ...{ Dockerfile: "", "Dockerfile.job": "", "entry.json": "", "unused.json": "" },
+  });
+  execFileSync("git", ["init", "--quiet"], { cwd });
+  const { notes } = await init(cwd, STACK);
+  t.match(notes.join(), "needs: app/Dockerfile, Dockerfile.job, entry.json. Add");
+});
+
 for (const [port, request] of [
   [{ target: 8000, published: "8001" }, /^POST http:\/\/localhost:8001\/.*\nContent-Type/m],
   [{ target: 8000 }, /^POST http:\/\/app:8000\/.*\nHost: localhost$/m],

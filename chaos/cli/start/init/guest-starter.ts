@@ -13,7 +13,7 @@ import { entrancesOf } from "../../../../harness/systems/external/entrances/star
 import type { Shell } from "../../shared/shell.ts";
 import { type Needed, notesOnCheckout } from "./checkout.ts";
 import { projectAt } from "./project.ts";
-import { adviceOn, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
 import { createAll, type Starter } from "./starter.ts";
 import { FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
@@ -63,7 +63,7 @@ export async function writeGuestStarter(
   const sources = sourcesOf({ files: withOverride([service.file]), envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];
   const needed = {
-    files: [...sources.files, ...requests],
+    files: [...sources.files, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
     privateFiles: [...sources.privateFiles, ...requests.flatMap(settingsBeside)],
   };
   const parts = [

@@ -1,6 +1,8 @@
 /** The requests.http that `init` writes for a compose file, and what it tells the user about it. */
 import { dirname, join } from "node:path";
+import { contentOf } from "../../../../harness/docker/file/sources.ts";
 import type { Entrance } from "../../../../harness/rig/definition.ts";
+import { parseInclude } from "../../../../harness/workload/requests/request.ts";
 
 export const REQUESTS_FILE = "requests.http";
 /** More candidates would not fit on two lines. */
@@ -28,6 +30,12 @@ Content-Type: application/json
 # @name read
 GET ${at}/{{FILL_IN_READ_PATH}}${host}
 `;
+}
+
+/** The files that a request file sends as bodies. It need not be complete yet. */
+export function bodiesOf(requestFile: string): readonly string[] {
+  const lines = contentOf(requestFile).split(/[\r\n]/);
+  return lines.flatMap((line) => parseInclude(line, dirname(requestFile))?.file ?? []);
 }
 
 /** The files from which a request file takes its variables. */

@@ -17,7 +17,7 @@ import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { notesOnCheckout } from "./checkout.ts";
 import { type Project, packageAt, projectAt } from "./project.ts";
-import { adviceOn, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
 import { pairWorkflow, stackWorkflow } from "./workflows.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
@@ -141,7 +141,12 @@ export async function writeStackStarter(
     ? ["The file has only a database, so its own client writes and reads back."]
     : adviceOn(entrances, written[0]?.state === "created");
   const sources = sourcesOf({ files: stack?.files ?? [], envFile }, env);
-  const needed = [...sources.files, ...written.map(({ path }) => join(folder, path))];
+  const needed = [
+    ...sources.files,
+    ...sources.dockerfiles,
+    ...bodiesOf(join(folder, REQUESTS_FILE)),
+    ...written.map(({ path }) => join(folder, path)),
+  ];
   const privateFiles = [...sources.privateFiles, ...settingsBeside(join(folder, REQUESTS_FILE))];
   const missed = notesOnCheckout(project, { files: needed, privateFiles });
   return { files: written, commands: [commandOf()], notes: [...notes, ...missed] };
