@@ -40,8 +40,8 @@ Level 1 restarts the VM on another host, from shared storage.
 Level 2 mirrors its disk: after a failure, the standby boots the VM.
 Level 3 also mirrors its memory: the VM runs on, and clients stay connected.`;
 
-/** These run clusters to their end. `suite` says for itself what it waits for. */
-const WAITING_COMMANDS = ["run", "sim", "compare", "limits", "replay", "shrink"];
+/** These run clusters to their end, or build images. `suite` says for itself what it waits for. */
+const WAITING_COMMANDS = ["run", "sim", "compare", "limits", "replay", "shrink", "init"];
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
 export async function runProgram(

@@ -94,7 +94,7 @@ export class RunSession {
         { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
       );
     }
-    this.onProgress(`redundant after ${(rig.now() / 1_000_000).toFixed(2)} s`);
+    this.onProgress("the cluster is redundant");
   }
 
   /**

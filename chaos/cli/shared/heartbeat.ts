@@ -6,13 +6,14 @@ import type { Shell } from "./shell.ts";
 export const SILENCE_MAX_MS = 9_000;
 
 export interface Heartbeat {
-  /** The same shell. Its output puts off the next line. */
+  /** The same shell, with its clock started. Its output puts off the next line. */
   readonly shell: Shell;
   start(): void;
   stop(): void;
 }
 
-export function heartbeatOf(shell: Shell): Heartbeat {
+export function heartbeatOf(given: Shell): Heartbeat {
+  const shell = { startedAt: performance.now(), ...given };
   const progress = progressTo(shell, { isQuiet: false });
   let timer: NodeJS.Timeout | undefined;
   const stop = (): void => {

@@ -10,7 +10,7 @@ export function progressTo(
 ): (line: string) => void {
   if (isQuiet) return () => undefined;
   const paint = painter(shell.errScreen);
-  const began = performance.now();
+  const began = shell.startedAt ?? performance.now();
   return (line) => {
     const time = `${((performance.now() - began) / 1_000).toFixed(1).padStart(5)} s`;
     const { isTty, width } = shell.errScreen;

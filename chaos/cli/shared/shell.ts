@@ -12,6 +12,8 @@ export interface Shell {
   readonly err: (text: string) => void;
   readonly outScreen: Screen;
   readonly errScreen: Screen;
+  /** When the command began, by `performance.now`. All its progress lines count from then. */
+  readonly startedAt?: number;
   /** Aborted by Ctrl-C, but not by the end of stdin. */
   readonly signal: AbortSignal;
   /**

@@ -2,6 +2,7 @@
 import { mock } from "node:test";
 import t from "tap";
 import { heartbeatOf, SILENCE_MAX_MS } from "../../../chaos/cli/shared/heartbeat.ts";
+import { progressTo } from "../../../chaos/cli/shared/progress.ts";
 import { inShell } from "./here.ts";
 
 await t.test("a line follows each silence, from the start to the stop", async (t) => {
@@ -23,4 +24,17 @@ await t.test("a line follows each silence, from the start to the stop", async (t
     return 0;
   });
   t.match(err, /^before\nprogress\n( +[\d.]+ s {2}still running\n){2}$/);
+});
+
+await t.test("progress that begins late counts from the command's start", async (t) => {
+  const { err } = await inShell(".", (given) => {
+    let now = 0;
+    const clock = mock.method(performance, "now", () => now);
+    const { shell } = heartbeatOf(given);
+    now = 4_200;
+    progressTo(shell, { isQuiet: false })("starting");
+    clock.mock.restore();
+    return 0;
+  });
+  t.equal(err, "  4.2 s  starting\n");
 });

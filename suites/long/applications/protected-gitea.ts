@@ -37,7 +37,7 @@ export async function measuresGitea(t: Test, cwd: string): Promise<void> {
   const running = faultline(`${RUN} --rate 2`, cwd);
   t.teardown(() => running.stop());
   const project = projectIn(await running.prints(/as the project \S+\n/, START_MS));
-  await running.prints(/redundant after/, START_MS);
+  await running.prints(/the cluster is redundant/, START_MS);
   const format = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
   const address = await docker("inspect", "--format", format, `${project}-gitea`);
   const measured = running.prints(/converge|not steady/, START_MS);

@@ -23,7 +23,7 @@ t.setTimeout(600_000);
 const STAGES = [
   /: starting/,
   /: up in/,
-  /redundant after/,
+  /the cluster is redundant/,
   /load: /,
   /kill-host of/,
   /converged/,
