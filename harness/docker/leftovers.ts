@@ -16,7 +16,7 @@ export const PROJECT_LABEL = "com.docker.compose.project";
 const CALL_MS = 60_000;
 const ATTEMPTS = 5;
 
-/** In the order of removal. Each lists names, which start with that of their project. */
+/** Containers come first, since they use the others. Each listed name starts with its project's. */
 const KINDS = [
   { list: ["ps", "-a", "--format", "{{.Names}}"], remove: ["rm", "-fv"] },
   { list: ["network", "ls", "--format", "{{.Name}}"], remove: ["network", "rm"] },
@@ -80,10 +80,12 @@ export async function removeProject(project: string, env: Env): Promise<readonly
       return [...new Set(left)];
     }
     if (attempt > 1) await sleep(200 * attempt);
-    for (const [index, { remove }] of KINDS.entries()) {
+    const [removeContainers, ...removeOthers] = KINDS.map(({ remove }, index) => async () => {
       const names = lists[index]?.filter(isOwn) ?? [];
       if (names.length > 0) await docker([...remove, ...names], env);
-    }
+    });
+    await removeContainers?.();
+    await Promise.all(removeOthers.map((remove) => remove()));
   }
 }
 

@@ -219,6 +219,8 @@ export interface DiskSource {
   readonly size: number;
   /** Bytes past the end read as zeros. Never writes. */
   read(offset: number, length: number): Uint8Array;
+  /** Whether a range holds only zeros. Unlike `read`, it allocates nothing. */
+  isZero?(offset: number, length: number): boolean;
   close(): void;
 }
 

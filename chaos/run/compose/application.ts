@@ -91,9 +91,9 @@ export class Application implements StartUp {
     if (all.length > 0) await this.containers.follow();
   }
 
-  /** Starts the cluster, and the services that the protected one needs. */
-  startCluster(cluster: readonly string[]): Promise<void> {
-    return this.#start(this.#early, cluster, this.#deadline());
+  /** Starts the services that the protected ones need. */
+  startEarly(): Promise<void> {
+    return this.#start(this.#early, this.#deadline());
   }
 
   /**
@@ -103,10 +103,7 @@ export class Application implements StartUp {
   async startRest(worker: Worker): Promise<void> {
     const late = this.containers.all.filter((container) => !this.#early.includes(container));
     const deadline = this.#deadline();
-    if (late.length > 0) {
-      this.setup.onProgress(`starting ${namesOf(late).join(", ")}`);
-      await this.#start(late, [], deadline);
-    }
+    await this.#start(late, deadline);
     for (const origin of this.setup.origins) await this.#untilOpen(origin, worker, deadline);
     this.#worker = worker;
     this.containers.begin();
@@ -121,9 +118,11 @@ export class Application implements StartUp {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  #start(own: readonly Container[], cluster: readonly string[], deadline: Micros): Promise<void> {
-    const words = ["up", "-d", "--no-recreate", "--no-build", ...cluster, ...namesOf(own)];
-    return untilHealthy(this, this.project.compose(this.setup.file, ...words), deadline, own);
+  async #start(own: readonly Container[], deadline: Micros): Promise<void> {
+    if (own.length === 0) return;
+    this.setup.onProgress(`starting ${namesOf(own).join(", ")}`);
+    const words = ["up", "-d", "--no-recreate", "--no-build", ...namesOf(own)];
+    await untilHealthy(this, this.project.compose(this.setup.file, ...words), deadline, own);
   }
 
   async #untilOpen(origin: Address, worker: Worker, deadline: Micros): Promise<void> {

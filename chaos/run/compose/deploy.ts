@@ -47,6 +47,7 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
 import { Application } from "./application.ts";
+import { startContainers } from "./cluster-containers.ts";
 
 export interface ProjectContext {
   readonly env: Env;
@@ -54,6 +55,8 @@ export interface ProjectContext {
   readonly signal?: AbortSignal | undefined;
   /** With a protected service, a request file or a URL starts the whole stack. */
   readonly workload?: string | undefined;
+  /** Called before the hosts of a compose guest start, so that the worker can load meanwhile. */
+  readonly onControllerUp?: (project: RunProject<Origin>) => void;
 }
 
 export interface Deployed {
@@ -76,11 +79,8 @@ export async function withProgress<Value>(
   onProgress: ProjectContext["onProgress"],
   waiting: Promise<Value>,
 ): Promise<Value> {
-  const began = performance.now();
-  const timer = setInterval(() => {
-    const seconds = Math.round((performance.now() - began) / 1_000);
-    onProgress(`still waiting for ${what} after ${seconds} s`);
-  }, PROGRESS_EVERY_MS).unref();
+  const report = (): void => onProgress(`still waiting for ${what}`);
+  const timer = setInterval(report, PROGRESS_EVERY_MS).unref();
   return waiting.finally(() => clearInterval(timer));
 }
 
@@ -116,6 +116,7 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
     file: guestRunFile(guest, ports),
     image: runImage() + imageSuffixOf(guest),
     clientPort: ports.outline.ports[0] ?? 0,
+    members: guest.members.map(({ name }) => name),
   };
   const started = inProject({ ...guest, files: [guest.file] }, context, async (project) => {
     await project.docker("volume", "create", ROOTS_VOLUME);
@@ -148,7 +149,7 @@ async function inProject<Source extends Origin>(
   }
 }
 
-function clusterServicesOf(spec: ClusterSpec): readonly string[] {
+export function clusterServicesOf(spec: ClusterSpec): readonly string[] {
   const { hosts, services, switches } = systemOf(spec).topology(spec);
   const recovery = spec.dr === undefined ? [] : [RECOVERY_HOST];
   const nodes = [...hosts, ...services, ...switches, ...recovery];
@@ -168,14 +169,25 @@ async function buildImage(
 
 async function startAlone(
   project: RunProject<Origin>,
-  alone: { readonly file: string; readonly image: string; readonly clientPort: number },
+  alone: {
+    readonly file: string;
+    readonly image: string;
+    readonly clientPort: number;
+    /** Absent for a built-in guest. */
+    readonly members?: readonly string[];
+  },
   spec: ClusterSpec,
   context: ProjectContext,
 ): Promise<Deployed> {
-  const { file, clientPort } = alone;
+  const { file, clientPort, members } = alone;
+  const services = clusterServicesOf(spec);
   await buildImage(project, alone, context);
   context.onProgress(`starting Compose project ${project.name}`);
-  await project.compose(file, "up", "-d", "--no-build", ...clusterServicesOf(spec));
+  if (members === undefined) await project.compose(file, "up", "-d", "--no-build", ...services);
+  else {
+    await project.compose(file, "up", "--no-start", "--no-build", ...services);
+    await startContainers(project, { file, services, members }, context.onControllerUp);
+  }
   return { project, file, clientPort };
 }
 
@@ -210,6 +222,8 @@ async function startWithApplication(
   await project.docker("volume", "create", ROOTS_VOLUME);
   await application.create(cluster);
   await copyFolders(copies, transfer);
-  await application.startCluster(cluster);
+  await application.startEarly();
+  onProgress("starting the cluster's containers");
+  await startContainers(project, { file, services: cluster, members }, context.onControllerUp);
   return { project, file, clientPort: ports.outline.ports[0] ?? 0, application };
 }

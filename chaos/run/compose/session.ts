@@ -19,7 +19,14 @@ import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { sharedSecrets } from "../../../harness/support/secrets.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
-import { type Deployed, deploy, type ProjectContext, withProgress } from "./deploy.ts";
+import { watchExits } from "./cluster-containers.ts";
+import {
+  clusterServicesOf,
+  type Deployed,
+  deploy,
+  type ProjectContext,
+  withProgress,
+} from "./deploy.ts";
 import type { CallerCalls, WorkerCalls } from "./protocol.ts";
 
 const WORKER = ["node", "/app/dist/bin/harness/controller.js"];
@@ -45,10 +52,13 @@ export async function startSession<Job = never, Result = unknown>(
   requireContainers(systemOf(spec).topology(spec).hosts);
   // Refuses a bad value before anything is built.
   startTimeoutIn(env);
-  const deployed = await deploy(spec, context);
+  const { deployed, child } = await deployWithWorker(spec, context);
   const { project, file, around, application } = deployed;
-  const child = startWorker(deployed, spec, progress);
+  // Once the guest serves, an exit is for the verdict.
+  const stopWatch =
+    around && watchExits(project, clusterServicesOf(spec), (error) => worker.$close(error));
   const startApplication: CallerCalls["startApplication"] = async () => {
+    stopWatch?.();
     if (application !== undefined)
       await withProgress("the application", progress, application.startRest(worker));
     return around ?? null;
@@ -88,23 +98,29 @@ export async function startSession<Job = never, Result = unknown>(
   return session;
 }
 
-/** Ctrl-C does not reach it. It arrives as a call, so that the record survives. */
-function startWorker(
-  { project, around }: Deployed,
-  { guest = "" }: ClusterSpec,
-  progress: ProjectContext["onProgress"],
-): ChildProcessWithoutNullStreams {
-  const command = [...WORKER, ...(around === undefined ? [] : [guest])];
-  const child = project.spawn([
-    "docker",
-    "exec",
-    "-i",
-    project.containerOf(CONTROLLER),
-    ...command,
-  ]);
+/** Ctrl-C does not reach the worker. It arrives as a call, so that the record survives. */
+async function deployWithWorker(
+  spec: ClusterSpec,
+  context: ProjectContext,
+): Promise<{ readonly deployed: Deployed; readonly child: ChildProcessWithoutNullStreams }> {
+  const startWorker = (
+    project: Deployed["project"],
+    ...words: readonly string[]
+  ): ChildProcessWithoutNullStreams =>
+    project.spawn(["docker", "exec", "-i", project.containerOf(CONTROLLER), ...WORKER, ...words]);
+  let child: ChildProcessWithoutNullStreams | undefined;
+  const deployed = await deploy(spec, {
+    ...context,
+    onControllerUp(project) {
+      child = startWorker(project, spec.guest ?? "");
+      // Node discards the unread output of a child that has exited.
+      child.stderr.on("readable", () => undefined);
+    },
+  });
+  child ??= startWorker(deployed.project);
   const firstWord = Promise.race([once(child.stdout, "data"), once(child, "close")]);
-  withProgress("the controller container", progress, firstWord).catch(() => undefined);
-  return child;
+  withProgress("the controller container", context.onProgress, firstWord).catch(() => undefined);
+  return { deployed, child };
 }
 
 /** @param workload absent if the application does not run */

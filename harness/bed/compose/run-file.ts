@@ -39,11 +39,18 @@ export function servicesOfRun(services: Services): Services {
     container_name: `\${COMPOSE_PROJECT_NAME}-${CONTROLLER}`,
     command: ["sleep", "infinity"],
     ports: [],
+    // Both need every network, and attachments are the slowest part of a start and of a removal.
+    network_mode: "service:toxiproxy",
+    networks: undefined,
+    hostname: undefined,
+  };
+  const toxiproxy = {
+    ...all["toxiproxy"],
     // The name of a service that is restarting must fail at once, and not be asked for outside.
     dns: ["127.0.0.1"],
     dns_search: ["."],
   };
-  return { ...all, [CONTROLLER]: controller };
+  return { ...all, [CONTROLLER]: controller, toxiproxy };
 }
 
 /** The text of the file for a built-in guest. */

@@ -3,6 +3,9 @@ import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } fr
 import type { DiskSource } from "../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";
 
+const ZEROS = Buffer.alloc(65_536);
+const SCRATCH = Buffer.alloc(ZEROS.length);
+
 /**
  * A host's disk file, read for the audit.
  *
@@ -31,6 +34,16 @@ export function openFileDisk(host: string, path: string): DiskSource {
         filled += count;
       }
       return bytes;
+    },
+    isZero(offset, length) {
+      for (let done = 0; done < length; ) {
+        const wanted = Math.min(SCRATCH.length, length - done);
+        const count = readSync(file, SCRATCH, 0, wanted, offset + done);
+        if (count === 0) break;
+        if (SCRATCH.compare(ZEROS, 0, count, 0, count) !== 0) return false;
+        done += count;
+      }
+      return true;
     },
     close() {
       if (isOpen) closeSync(file);

@@ -242,7 +242,11 @@ function badnessOf(side: Side, sum: Buffer, contents: BlockContents, lba: number
 }
 
 function readSums({ disk, volume }: CopySide, first: number, count: number): Buffer {
-  return readBytes(disk, volume.sums + SUM_BYTES * first, SUM_BYTES * count);
+  const offset = volume.sums + SUM_BYTES * first;
+  const length = SUM_BYTES * count;
+  // Nearly all of a thin volume's table is empty.
+  if (length === ZERO_SUMS.length && disk.isZero?.(offset, length) === true) return ZERO_SUMS;
+  return readBytes(disk, offset, length);
 }
 
 function readData(
@@ -265,7 +269,7 @@ function partOf(sums: Buffer, from: number, to: number): Buffer {
 }
 
 function isUnwritten(sums: Buffer): boolean {
-  return sums.equals(ZERO_SUMS.subarray(0, sums.length));
+  return sums === ZERO_SUMS || sums.equals(ZERO_SUMS.subarray(0, sums.length));
 }
 
 class Tally {

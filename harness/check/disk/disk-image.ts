@@ -23,6 +23,8 @@ export interface DiskBytes {
   readonly size: number;
   /** Exactly `length` bytes; those past the end are zero. */
   read(offset: number, length: number): Uint8Array;
+  /** Whether a range holds only zeros. Unlike `read`, it allocates nothing. */
+  isZero?(offset: number, length: number): boolean;
   /** Replaces `read` for the data blocks of a disk at another site. Null: a block of zeros. */
   digestAt?(offset: number): BlockContents | null;
 }
@@ -195,11 +197,12 @@ function readBits(disk: DiskBytes, offset: number, count: number): Bits {
   const sectors = Math.ceil(count / SECTOR_BITS);
   const bits = Buffer.alloc(sectors * (SECTOR_BITS / 8));
   const corrupt = new Set<number>();
+  const blank = Buffer.alloc(SECTOR_BYTES);
   for (let index = 0; index < sectors; index += 1) {
     const sector = readBytes(disk, offset + index * SECTOR_BYTES, SECTOR_BYTES);
     const target = index * (SECTOR_BITS / 8);
     if (isBitSector(sector, index)) sector.copy(bits, target, 0, SECTOR_BITS / 8);
-    else if (sector.some((byte) => byte !== 0)) corrupt.add(index);
+    else if (!sector.equals(blank)) corrupt.add(index);
   }
   const hasIntact = (index: number): boolean =>
     (((bits[index >> 3] ?? 0) >> (index & 7)) & 1) === 1;

@@ -95,8 +95,7 @@ export function applicationRunFile(
       ...otherServices(members, { ...application, copy }),
       ...services,
       [front]: { ...services[front], networks: frontNetworksOf(guest, ports) },
-      controller: onEveryNetwork("controller"),
-      // The controller gives it a host's address on any network that the two share.
+      // The controller shares its networks.
       toxiproxy: onEveryNetwork("toxiproxy"),
     },
     networks: { ...copy.networks, ...networks },
