@@ -81,7 +81,7 @@ function writeSeries(
     const last = points.at(-1);
     if (last === undefined) return [];
     const end = { ...last, at: Math.max(last.at, curve.at(-1)?.at ?? 0) };
-    return [{ at: 0, writes: 0 }, ...points, end].map(({ at, writes }) => ({
+    return [{ at: curve[0]?.at ?? 0, writes: 0 }, ...points, end].map(({ at, writes }) => ({
       at: seconds(at),
       value: writes,
     }));

@@ -6,6 +6,7 @@
 import * as Plot from "@observablehq/plot";
 import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
 import { clipped, ms, whole } from "../model/format.ts";
+import { curveFrom, timelineFromLoad } from "../model/from-load.ts";
 import { distinctViews, stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, QuorumSpan, Span, Timeline } from "../model/timeline.ts";
@@ -53,17 +54,20 @@ const LANE_PIXELS = 38;
 
 export function timeCharts(
   recorded: Timeline,
-  { intervals, intervalMs }: Traffic,
+  traffic: Traffic,
   curve: DivergenceCurve | null,
 ): Content {
-  const timeline = { ...recorded, end: Math.max(recorded.end, intervals.at(-1)?.to ?? 0) };
+  const { intervals, intervalMs } = traffic;
+  const timeline = timelineFromLoad(recorded, traffic);
   if (timeline.states.length === 0 && intervals.length === 0) return null;
   return section(
     "Timeline",
     timeline.states.length > 0 && hostLanes(timeline),
     ownCallLane(timeline),
     curve !== null &&
-      divergenceCharts(curve, (width, options) => overTime(timeline, width, options)),
+      divergenceCharts(curveFrom(curve, timeline.start), (width, options) =>
+        overTime(timeline, width, options),
+      ),
     serverLogs(timeline),
     intervals.length > 0 && [
       latency(timeline, intervals),
@@ -93,12 +97,17 @@ function marginLeftOf(timeline: Timeline): number {
 }
 
 function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions): Plot.PlotOptions {
-  const { end, faults, auditPauses, leaders } = timeline;
+  const { start, end, faults, auditPauses, leaders } = timeline;
   return {
     ...MARGINS,
     marginLeft: marginLeftOf(timeline),
     ...options,
-    x: { domain: [0, end], label: null, ticks: width / 80, tickFormat: (at: number) => `${at} s` },
+    x: {
+      domain: [start, end],
+      label: null,
+      ticks: width / 80,
+      tickFormat: (at: number) => `${at} s`,
+    },
     color: { type: "identity" },
     marks: [
       Plot.rect(faults, {
@@ -122,13 +131,13 @@ function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions):
 }
 
 function hostLanes(timeline: Timeline): Html {
-  const { states, faults, end } = timeline;
+  const { states, faults, start, end } = timeline;
   const hosts = lanesOf(timeline);
   const views = distinctViews(states);
   const lanes = chart(
     `State of each ${timeline.isStack ? "service" : "host"} over time`,
     (width) => {
-      const perSecond = (width - marginLeftOf(timeline) - MARGINS.marginRight) / end;
+      const perSecond = (width - marginLeftOf(timeline) - MARGINS.marginRight) / (end - start);
       const fits = (text: string, from: number, to: number): boolean =>
         (text.length + 1) * CHARACTER_PIXELS < (to - from) * perSecond;
       const bar = { x1: "from", x2: "to", y: "host" };
@@ -226,9 +235,12 @@ function ownCallLane(timeline: Timeline): Content {
 }
 
 function serverLogs(timeline: Timeline): Content {
-  const { serverLogs: lines, end } = timeline;
+  const { serverLogs: lines, start, end } = timeline;
   if (lines.length === 0) return null;
-  const slots = groupBy(lines, ({ host, at }) => `${host} ${Math.floor((at / end) * LOG_SLOTS)}`);
+  const slots = groupBy(
+    lines,
+    ({ host, at }) => `${host} ${Math.floor((at / (end - start)) * LOG_SLOTS)}`,
+  );
   const marks = [...slots.values()].map((group) => {
     const hidden = group.length - LOG_LINES_SHOWN;
     const shown = group.slice(0, LOG_LINES_SHOWN).map(({ text }) => clipped(text, 200));

@@ -9,6 +9,7 @@ import { faultLabel } from "../trace/stack-words.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { faultWriteP99Of } from "./figures.ts";
 import { counted, instant, ms, type TimeFormat, whole } from "./format.ts";
+import { describeReplies } from "./requests.ts";
 import { type Stage, stagesOf } from "./stages.ts";
 
 /** A record names a site by its switch. */
@@ -54,12 +55,13 @@ export function recoveryView(
 function applicationFacts(entry: Recovery, time: TimeFormat): readonly Fact[] {
   const { applicationWaitMs: waitMs = null, replies = [], resolutionMs } = entry;
   const wait = waitMs === null ? "" : time(waitMs, resolutionMs);
-  const counts = replies.map(({ status, count }) => `${whole(count)} × ${status}`);
+  const added = optional("application", wait && `added ${wait} after the service was back`);
   const misleading = replies.filter(({ isMisleading }) => isMisleading).map(({ status }) => status);
   const warning = `During the outage the application replied with ${misleading.join(" and ")}, which no healthy request got. A client takes a 4xx for its own mistake, and does not retry.`;
   return [
-    ...optional("application", wait && `added ${wait} after the service was back`),
-    ...optional("replies", counts.join(", ")),
+    // The stages include it.
+    ...(stagesOf(entry, time).length > 0 ? minor(added) : added),
+    ...optional("replies", describeReplies(replies)),
     ...optional("warning", misleading.length > 0 ? warning : "", "unknown"),
   ];
 }

@@ -19,19 +19,14 @@ import { storedCommand } from "../../harness/support/command-line.ts";
 import { peakDivergence } from "./divergence.ts";
 import { drFacts, drWarnings } from "./dr.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
-import {
-  causeAmong,
-  crashText,
-  failuresOf,
-  figuresOf,
-  isExpectedViolation,
-  strictnessOf,
-} from "./figures.ts";
+import { causeAmong, crashText, figuresOf, isExpectedViolation, strictnessOf } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, type TimeFormat, whole } from "./format.ts";
-import { groupBy, sum } from "./lists.ts";
+import { groupBy } from "./lists.ts";
 import { ownCallErrors, ownCallsFact } from "./own-calls.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
+import { failedByReply, failedRequests } from "./requests.ts";
+import { minorIfRoutine } from "./routine.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
 
 export interface SummaryView {
@@ -52,6 +47,8 @@ export interface SummaryView {
   readonly gates: readonly Fact[];
   /** Lost writes, divergence and availability. */
   readonly headline: readonly Fact[];
+  /** The same for the terminal, which always counts the failed requests. */
+  readonly glance: readonly Fact[];
   /** Circumstances that change how the figures should be read. */
   readonly warnings: readonly Fact[];
   readonly details: readonly Fact[];
@@ -90,13 +87,7 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
       downtime: gated(view.downtime, "maxDowntimeMs"),
       facts: view.facts.map((fact) => slowestReturn(document, fact, time) ?? fact),
     },
-    headline: [
-      ...(document.ownCalls ? [gated(ownCallsFact(document.ownCalls), "maxDowntimeMs")] : []),
-      gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
-      ...differences(document),
-      gated(availability(document), "minAvailability"),
-      ...failedRequests(document),
-    ],
+    ...mainFigures(document),
     worstLatency: worstLatency(document, time).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
     warnings: warningsOf(document),
@@ -115,12 +106,26 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
         },
         passedChecks(document),
       ]),
-      ...unjudged(document),
+      ...unjudged(document).map(minorIfRoutine),
       ...minor([
         ...optional("proxy", proxy),
         ...optional("commit", commit && `${commit} (Faultline)`),
       ]),
     ],
+  };
+}
+
+function mainFigures(document: VerdictDocument): Pick<SummaryView, "headline" | "glance"> {
+  const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
+  const first = [
+    ...(document.ownCalls ? [gated(ownCallsFact(document.ownCalls), "maxDowntimeMs")] : []),
+    gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
+  ];
+  const diverged = differences(document);
+  const available = gated(availability(document), "minAvailability");
+  return {
+    headline: [...first, ...failedByReply(document), ...diverged, available],
+    glance: [...first, ...failedRequests(document), ...diverged, ...minor([available])],
   };
 }
 
@@ -155,7 +160,7 @@ function warningsOf(document: VerdictDocument): readonly Fact[] {
     ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
     ...expectedViolations(document),
     ...(system?.warnings ?? []).flatMap((text) => optional("warning", text, "unknown")),
-    ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
+    ...(system?.notes ?? []).map((value) => minorIfRoutine({ label: "note", value })),
     ...outages(document),
     ...drWarnings(document),
   ];
@@ -190,12 +195,6 @@ function differences(document: VerdictDocument): readonly Fact[] {
   return [{ ...gated, detail: `${gated.detail}; 0 undetected mismatches` }];
 }
 
-function failedRequests(document: VerdictDocument): readonly Fact[] {
-  const total = sum(document.system?.failures?.map(({ count }) => count) ?? []);
-  const detail = failuresOf(document)?.join(", ") ?? "";
-  return total === 0 ? [] : [{ label: "requests", value: `${whole(total)} failed`, detail }];
-}
-
 /** Marks a figure whose gate did not pass. */
 function withGateTone(
   fact: Fact,
@@ -228,7 +227,7 @@ function expectedViolations({ checks }: VerdictDocument): readonly Fact[] {
 }
 
 /** A check that did not pass gives its reason once, among the problems. */
-const SEE_ABOVE = "see above";
+export const SEE_ABOVE = "see above";
 
 /** A count of zero means nothing unless its check ran and reached a result. */
 function ifChecked(

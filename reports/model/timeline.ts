@@ -48,6 +48,7 @@ export interface LogLine extends Moment {
 export interface Timeline {
   /** The hosts are the services of a compose file. */
   readonly isStack: boolean;
+  readonly start: number;
   readonly end: number;
   readonly hosts: readonly string[];
   readonly states: readonly HostSpan[];
@@ -85,6 +86,7 @@ export function timelineOf(
   const end = seconds(Math.max(endUs, watchedToUs));
   return {
     isStack,
+    start: 0,
     end,
     hosts: processes.hosts,
     states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),

@@ -65,21 +65,32 @@ export function trafficOf(history: Iterable<HistoryLine>): Traffic {
 /** Consecutive time buckets that double in width whenever the history outgrows them. */
 class Buckets {
   widthUs = INTERVAL_MIN_US;
-  #buckets: (Bucket | undefined)[] = [];
+  /** By the number of widths since time 0. */
+  #buckets = new Map<number, Bucket>();
+  #firstUs = Infinity;
+  #lastUs = -Infinity;
 
   at(time: Micros): Bucket {
-    while (time >= this.widthUs * INTERVALS_MAX) this.#widen();
-    const index = Math.floor(time / this.widthUs);
-    this.#buckets[index] ??= emptyBucket();
-    return this.#buckets[index];
+    this.#firstUs = Math.min(this.#firstUs, time);
+    this.#lastUs = Math.max(this.#lastUs, time);
+    while (this.#count() > INTERVALS_MAX) this.#widen();
+    const index = this.#indexAt(time);
+    const bucket = this.#buckets.get(index) ?? emptyBucket();
+    this.#buckets.set(index, bucket);
+    return bucket;
   }
 
+  /** From the first operation on. */
   intervals(): readonly Interval[] {
     const width = seconds(this.widthUs);
-    const buckets = Array.from(this.#buckets, (bucket) => bucket ?? emptyBucket());
+    const first = this.#indexAt(this.#firstUs);
+    const buckets = Array.from(
+      { length: this.#count() },
+      (_, index) => this.#buckets.get(first + index) ?? emptyBucket(),
+    );
     return buckets.map(({ ok, fail, info, served, writeMs, readMs }, index) => ({
-      from: index * width,
-      to: (index + 1) * width,
+      from: (first + index) * width,
+      to: (first + index + 1) * width,
       perSecond: { ok: ok / width, fail: fail / width, info: info / width },
       byNode: Object.fromEntries([...served].map(([node, count]) => [node, count / width])),
       writeP50Ms: percentile(writeMs, 0.5),
@@ -91,9 +102,19 @@ class Buckets {
   #widen(): void {
     const narrow = this.#buckets;
     this.widthUs *= 2;
-    this.#buckets = Array.from({ length: Math.ceil(narrow.length / 2) }, (_, index) =>
-      merged(narrow[2 * index], narrow[2 * index + 1]),
-    );
+    this.#buckets = new Map();
+    for (const [index, bucket] of narrow) {
+      const wide = Math.floor(index / 2);
+      this.#buckets.set(wide, merged(this.#buckets.get(wide), bucket));
+    }
+  }
+
+  #indexAt(time: Micros): number {
+    return Math.floor(time / this.widthUs);
+  }
+
+  #count(): number {
+    return Math.max(0, this.#indexAt(this.#lastUs) - this.#indexAt(this.#firstUs) + 1);
   }
 }
 

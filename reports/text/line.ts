@@ -31,17 +31,28 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const among = isCut ? `, the worst of ${recoveries.length}` : "";
   // The problems already state each gate (a limit on a figure) that failed.
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
+  const downtime = (worst ?? recoveries[0])?.downtime;
+  const figures = [...(downtime === undefined ? [] : [downtime]), ...view.glance];
+  const faults = isCut ? [worst] : recoveries;
+  // With one fault, the first figures have its downtime, and may have its replies.
+  const isRepeated = ({ label, value }: Fact): boolean =>
+    faults.length === 1 && figures.some((fact) => fact.label === label || fact.detail === value);
+  const hasReplay = brief === undefined || document.verdict !== "pass";
   return paragraphs([
     ...reason(document, view, screen),
-    shown([...view.tested, ...view.warnings]),
-    ...(isCut ? [worst] : recoveries).map(({ fault, facts }) =>
-      shown([{ label: "fault", value: fault + among }, ...facts]),
+    shown([...figures, ...gates]),
+    shown(view.warnings),
+    ...faults.map(({ fault, facts }) =>
+      shown([
+        { label: "fault", value: fault + among },
+        ...facts.filter((fact) => !isRepeated(fact)),
+      ]),
     ),
     shown(view.vms),
-    shown([...gates, ...view.headline, ...view.details]),
     [
+      ...shown([...view.tested, ...view.details]),
       ...(brief === undefined ? [] : nextRow(document, brief, screen)),
-      ...commandRow("replay", view.replay, screen),
+      ...(hasReplay ? commandRow("replay", view.replay, screen) : []),
     ],
   ]);
 }
@@ -50,7 +61,10 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
 function nextRow({ verdict }: VerdictDocument, { folder }: Brief, screen: Screen): Lines {
   if (verdict === "fail")
     return commandRow("next", `${FAULTLINE} report ${quoted(folder)}`, screen);
-  const value = verdict === "pass" ? "--verbose shows every check and figure" : TROUBLESHOOTING;
+  const value =
+    verdict === "pass"
+      ? "--verbose shows every check and figure, and the replay command"
+      : TROUBLESHOOTING;
   return rows([{ label: verdict === "pass" ? "more" : "next", value }], screen);
 }
 

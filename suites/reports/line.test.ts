@@ -63,7 +63,9 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   const flat = text.replace(/\s+/g, " ");
   for (const part of [
     "PASS level2/kill-active seed 7, bed local, level 2",
-    "fault kill-host of a downtime 249.5 ms (± 3.2 ms)",
+    "level 2 downtime 249.5 ms (± 3.2 ms)",
+    "requests 12 failed, 40 indeterminate",
+    "fault kill-host of a stages",
     "detect 100.0 ms + arbitrate 10.0 ms + guest boot 120.0 ms + serve not seen",
     "lost writes 0 (5120 of 6400 acknowledged writes read back",
     "31 blocks (40 written blocks compared: 31 known to differ, 0 silent)",
@@ -98,6 +100,34 @@ await t.test("the short form fits a screen, and states a failure once", (t) => {
   t.match(text, "kill-host of a, the worst of 40");
   t.match(text, /next +faultline report 'my runs'\n {2}replay +faultline run .* sim\n$/);
   t.notMatch(text, PASS.commit);
+  t.end();
+});
+
+await t.test("a pass leads with four figures, and keeps routine remarks for --verbose", (t) => {
+  const replies = [{ status: "503", count: 52 }];
+  const notes = [
+    "The application (app) ran at site a, and the figures are those of its requests.",
+    "Of the writes that were read back, 0 had to survive a reboot.",
+  ];
+  const passed: VerdictDocument = {
+    ...PASS,
+    recovery: PASS.recovery.map((entry) => ({ ...entry, replies })),
+    system: { name: "pair", notes },
+    tested: { summary: "kill-host of a; checked lost writes", exercised: [], checked: [] },
+    notJudged: [
+      { name: "linearizability", why: "a request file reads only at the end" },
+      { name: "one-runner", why: "the guest had no client" },
+    ],
+  };
+  const text = renderVerdict(passed, PLAIN, { folder: "runs" });
+  const labels = text.match(/(?<=^ {2})\w+( \w+)?/gm);
+  t.same(labels?.slice(0, 4), ["downtime", "lost writes", "requests", "divergence"]);
+  t.ok(text.split("\n").length <= 22, "it leaves room for the folder and a prompt");
+  t.match(text, /52 failed \(52 × 503\).*0 had to survive.*exercised.*one-runner/s);
+  t.notMatch(text, /ran at site|linearizability|replies/);
+  t.match(renderVerdict(passed, PLAIN), /ran at site.*linearizability/s);
+  const more = { ...passed, operations: { ok: 1, fail: 12, info: 50 } };
+  t.match(renderVerdict(more, PLAIN), /12 failed, 50 indeterminate.*replies +52 × 503/s);
   t.end();
 });
 

@@ -106,8 +106,10 @@ await t.test("downsampling keeps every operation and the slowest write", async (
       (sum, { perSecond }) => sum + (perSecond.ok * intervalMs) / 1e3,
       0,
     );
+    const first = Math.round(((intervals[0]?.from ?? 0) * 1e3) / intervalMs);
     const isCovered = writes.every(
-      ([at, us]) => (intervals[Math.floor(at / 1e3 / intervalMs)]?.writeMaxMs ?? -1) >= us / 1e3,
+      ([at, us]) =>
+        (intervals[Math.floor(at / 1e3 / intervalMs) - first]?.writeMaxMs ?? -1) >= us / 1e3,
     );
     return intervals.length <= 300 && Math.round(count) === writes.length && isCovered;
   });

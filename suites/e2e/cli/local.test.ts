@@ -93,7 +93,7 @@ await import(${JSON.stringify(host)});
   );
   const command = `${process.execPath} ${wrapper}`;
   const args = ["run", "level2/kill-active", "--seed", "7", "--workload", "short"];
-  const { exitCode, stdout } = await start([...args, "--host-command", command]);
+  const { exitCode, stdout } = await start([...args, "--verbose", "--host-command", command]);
   t.equal(exitCode, 0, `status; ${lastWords(stdout)}`);
   const started = readFileSync(trace, "utf8").trim().split("\n");
   t.equal(started.length, 2, "both hosts, and nothing else");

@@ -31,7 +31,7 @@ await t.test("the figures are the application's, at its site", options, async (t
   writeFileSync(join(cwd, ".env"), "GUEST=incognito\n");
   const line = "run level2/kill-active --guest ./compose.yml#db --workload ./requests.http";
   const { status, out, err } = await inProject(cwd, `${line} --site b=app --rate 10`);
-  const { recovery, lost } = latestVerdict(cwd);
+  const { recovery, lost, system } = latestVerdict(cwd);
   const { measuredMs = 0, applicationWaitMs = 0, replies = [] } = recovery[0] ?? {};
   t.equal(status, 0, "exit status", { out, err });
   t.strictSame(lost, { acknowledged: 0, oldestMs: null });
@@ -41,7 +41,22 @@ await t.test("the figures are the application's, at its site", options, async (t
     replies.filter(({ isMisleading }) => isMisleading),
     [{ status: "401" }],
   );
-  t.match(out.replaceAll(/\s+/g, " "), /\(app\) ran at site b.*replied with 401/);
+  t.match(out.replaceAll(/\s+/g, " "), /downtime .* lost writes 0 .*replied with 401/);
+  t.match(system?.notes?.join(), "(app) ran at site b");
+  t.notMatch(out, /ran at site|had to survive|linearizability|duplicates/, "only with --verbose");
   t.notMatch(allText(join(cwd, ".faultline")), /open-sesame|incognito/);
   t.same(await leftOf(projectIn(err)), []);
+});
+
+await t.test("a host's container that exits is quoted", options, async (t) => {
+  const cwd = copyOfGuestbook(t);
+  edit(cwd, "compose.yml", "image: postgres:18", "image: postgres:18\n    user: stranger");
+  const line = "run level2/kill-active --guest ./compose.yml#db";
+  const { status, out, err } = await inProject(cwd, line);
+  t.equal(status, 3, "exit status", { out, err });
+  t.match(
+    out.replaceAll(/\s+/g, " "),
+    /container host-. exited with status 1 Its log ends: db cannot start: .*stranger/,
+  );
+  t.notMatch(err, "building the image", "the last run has built it");
 });

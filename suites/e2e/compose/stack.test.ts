@@ -21,7 +21,7 @@ const flat = (text: string): string => text.replaceAll(/\s+/g, " ");
 
 await t.test("a stack survives the loss of its site", { ...options }, async (t) => {
   const cwd = copyOfGallery(t);
-  const { status, out, err } = await inProject(cwd, `run splitsite/site-loss ${STACK}`);
+  const { status, out, err } = await inProject(cwd, `run splitsite/site-loss ${STACK} --verbose`);
   t.comment(out);
   t.equal(status, 0, "exit status", { err });
   t.match(checksOf(latestVerdict(cwd)), { durability: /^pass/, members: /^pass: none of 6/ });

@@ -1,0 +1,33 @@
+/** Counts the requests of a run that did not succeed. */
+import type { VerdictDocument } from "../../harness/record/types.ts";
+import type { Fact } from "./fact.ts";
+import { whole } from "./format.ts";
+import { sum } from "./lists.ts";
+
+type Replies = readonly { readonly status: string; readonly count: number }[];
+
+const label = "requests";
+
+const countAll = (replies: Replies): number => sum(replies.map(({ count }) => count));
+
+export function describeReplies(replies: Replies): string {
+  return replies.map(({ status, count }) => `${whole(count)} × ${status}`).join(", ");
+}
+
+/** Empty unless the verdict has the reply of every failed request. */
+export function failedByReply({ system, recovery, operations }: VerdictDocument): readonly Fact[] {
+  const isComplete = (replies: Replies = []): boolean =>
+    countAll(replies) === operations.fail + operations.info;
+  const replies = system?.failures ?? recovery.map((entry) => entry.replies).find(isComplete) ?? [];
+  if (countAll(replies) === 0) return [];
+  return [{ label, value: `${whole(countAll(replies))} failed`, detail: describeReplies(replies) }];
+}
+
+/** Empty for a run without requests. */
+export function failedRequests(document: VerdictDocument): readonly Fact[] {
+  const { ok, fail, info } = document.operations;
+  const byReply = failedByReply(document);
+  if (byReply.length > 0 || ok + fail + info === 0) return byReply;
+  const indeterminate = info === 0 ? "" : `, ${whole(info)} indeterminate`;
+  return [{ label, value: `${whole(fail)} failed${indeterminate}` }];
+}
