@@ -82,10 +82,17 @@ function clause(curve: Curve, { sweep, objectives }: Findings, when = ""): strin
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)${when}`;
   if (curve.outcome !== "beyond")
-    return `fails at the nearest measured point, ${end(range.from)}${cause}`;
+    return `${isUndecided(curve) ? "is undecided" : "fails"} at the nearest measured point, ${end(range.from)}${cause}`;
   if (doubt === "" && endsUndecided(curve))
     return `fails at no measured point, but is undecided at ${end(range.to)}`;
   return `passes up to ${end(range.to)}, so its limit is beyond the measured range${doubt}`;
+}
+
+/** Whether a range's sentence for this curve has neither a limit, nor a firm pass or failure. */
+export function isUndecided(curve: Curve): boolean {
+  const { outcome, points, obstacle } = curve;
+  if (outcome === "below") return obstacle?.answer === "undecided" && points.find(({ isOnCurve }) => isOnCurve)?.answer !== "no";
+  return outcome === "unknown" || !hasYes(points) || (outcome === "beyond" && endsUndecided(curve));
 }
 
 /** The farthest usable point is neither a yes nor a no. */

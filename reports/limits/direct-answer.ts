@@ -3,7 +3,7 @@
  * the objective that fails first.
  */
 
-import { describeAsGiven, describeAtMost, describeLimits } from "./answer.ts";
+import { describeAsGiven, describeAtMost, describeLimits, isUndecided } from "./answer.ts";
 import { describeCost } from "./cost.ts";
 import type { Answer, Curve, Findings, Judgement } from "./curves.ts";
 import {
@@ -21,6 +21,15 @@ import { describeLatency, describeTime } from "./units.ts";
 
 export function answerAt({ decision }: Curve): Answer {
   return decision?.answer ?? "undecided";
+}
+
+/** False if the headline has an "undecided" or a condition. */
+export function isAnswered({ sweep, curves, recovery }: Findings): boolean {
+  const isOpen = (curve: Curve): boolean =>
+    askedRtt(sweep) === null
+      ? curve.condition !== undefined || endsOf(curve).some(isUndecided)
+      : answerAt(curve) === "undecided";
+  return !curves.some(isOpen) && recovery?.decision?.answer !== "undecided";
 }
 
 /** An answer that only the flush time leaves open is a condition. An application has two. */

@@ -18,10 +18,8 @@ export function needsFlushTime({ curves, recovery }: Findings): boolean {
 }
 
 /** The answer, or its condition if only an assumption leaves it open. */
-export function conditionOf({ answer, condition, yesWithinFlushMs }: Decision): string {
-  if (condition !== undefined) return condition;
-  if (yesWithinFlushMs === undefined) return answer;
-  return `yes if your disks flush within ${describeTime(yesWithinFlushMs)}`;
+export function conditionOf({ answer, condition }: Decision): string {
+  return condition ?? answer;
 }
 
 /** The curves that this one combines: of two flush times, or of two placements. Or else itself. */

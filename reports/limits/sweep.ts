@@ -78,6 +78,8 @@ const basisSchema = v.object({
   slowFlushMs: v.optional(amount),
   /** A no must then also hold for this flush time. Absent up to release 0.9.0. */
   fastFlushMs: v.optional(amount),
+  /** A no must hold without `processingMs`. Absent up to release 0.9.0. */
+  isSoftwareAssumed: v.optional(v.boolean()),
   /** Set if only the disk was timed: the most that software is assumed to add to each flush. */
   slowSoftwareMs: v.optional(amount),
   /** A stated time includes the waits for the simulated log, so it varies at least as they do. */

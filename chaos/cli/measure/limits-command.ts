@@ -22,9 +22,9 @@ import {
   requireGuestBed,
 } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { answerAt } from "../../../reports/limits/direct-answer.ts";
+import { isAnswered } from "../../../reports/limits/direct-answer.ts";
 import { ofMirror } from "../../../reports/limits/objective.ts";
-import { allMeasurementsOf, askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
+import { allMeasurementsOf, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 import { findingsOf } from "../../experiments/limits/decision/findings.ts";
@@ -115,13 +115,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   if (shell.signal.aborted) return STATUS.interrupted;
   const points = [...allMeasurementsOf(sweep), ...findings.dr];
   if (points.some(({ violations }) => violations.length > 0)) return EXIT_STATUS.fail;
-  if (findings.curves.some(({ condition }) => condition !== undefined)) return EXIT_STATUS.unknown;
-  const isAnswered = findings.curves.every((curve) =>
-    askedRtt(sweep) === null ? curve.outcome !== "unknown" : answerAt(curve) !== "undecided",
-  );
-  return isAnswered && findings.recovery?.decision?.answer !== "undecided"
-    ? STATUS.done
-    : EXIT_STATUS.unknown;
+  return isAnswered(findings) ? STATUS.done : EXIT_STATUS.unknown;
 }
 
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {

@@ -162,9 +162,9 @@ function obstacleOf(
       objectives,
       cost: mainCostOf(point, objectives, sweep),
     });
-  return (
-    judgeCrossing(sweep, curve)[0] ?? judgements.findLast(({ answer }) => answer === "undecided")
-  );
+  // Software that is faster than assumed would only move the limit outwards.
+  const open = judgements.filter(({ doubt, margin }) => doubt !== "software" || Number(margin) > 0);
+  return judgeCrossing(sweep, curve)[0] ?? open.findLast(({ answer }) => answer === "undecided");
 }
 
 /** A URL need not lead to the cluster, so its requests must be seen to slow down with distance. */

@@ -19,10 +19,10 @@ import { type Basis, isUsable, type Measurement } from "../../../../reports/limi
 import { describeBitRate, describeBudget, describeTime } from "../../../../reports/limits/units.ts";
 import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
-import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
+import { linkUseOf, payloadRateOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
 import { merge } from "./cases.ts";
-import { bestCaseOf, figureOf } from "./estimate.ts";
-import { exact, type Figure, intervalOf, round, toEstimate } from "./figure.ts";
+import { bestCaseOf, figureOf, rateOf, requestBytesOf } from "./estimate.ts";
+import { exact, type Figure, intervalOf, toEstimate } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { remedyFor } from "./remedies.ts";
 import { QUARTILE } from "./round-trips.ts";
@@ -221,6 +221,10 @@ export function excessOf(value: number, { metric, bound }: Objective): number {
   return metric.kind === "throughput" ? 1 / value - 1 / bound : value - bound;
 }
 
+export function leastExcessOf({ low, high }: Interval, objective: Objective): number {
+  return Math.min(excessOf(low, objective), excessOf(high, objective));
+}
+
 export function isMet(value: number, objective: Objective): boolean {
   return excessOf(value, objective) < 0 || (objective.isInclusive && value === objective.bound);
 }
@@ -244,47 +248,39 @@ export function shareThatMeets(first: Judgement, second: Judgement, objective: O
 
 export function judge(point: Measurement, objective: Objective, basis?: Basis): Judgement {
   const slow = judgeEstimate(point, objective, basis);
-  if (basis?.slowSoftwareMs === undefined) return slow;
-  const { slowSoftwareMs, ...diskAlone } = basis;
-  const fast = judgeEstimate(point, objective, diskAlone);
-  const open = (): Partial<Judgement> => {
-    const leftMs = slowSoftwareMs * shareThatMeets(fast, slow, objective);
-    return {
-      ...undecided(objective.text, "software", point, basis),
-      estimate: slow.estimate,
-      margin: slow.margin,
-      condition: `yes if your software adds under ${describeBudget(leftMs)} to a commit`,
-    };
-  };
-  const usual = { ...fast, estimate: slow.estimate };
-  const fastest = withFastestSoftware(usual, point, objective, basis);
-  return merge([{ ends: [fastest, usual, slow], open }]);
+  if (basis?.isSoftwareAssumed !== true) return slow;
+  const { slowSoftwareMs = 0, ...diskAlone } = basis;
+  const usual = slowSoftwareMs === 0 ? slow : judgeEstimate(point, objective, diskAlone);
+  const { answer, estimate } = usual;
+  // Unknown disks are first tried at their fastest, in flush-condition.ts.
+  const hasFastestDisks = (basis.fastFlushMs ?? Infinity) >= Math.min(...basis.flushMs);
+  const shareToSave =
+    answer === "no" && estimate !== null && hasFastestDisks
+      ? leastExcessOf(estimate, objective) / softwareExcessOf(objective, point, basis)
+      : Infinity;
+  const open = (): Partial<Judgement> => ({
+    ...undecided(objective.text, "software", point, basis),
+    estimate: slow.estimate,
+    margin: slow.margin,
+    condition:
+      answer === "no"
+        ? `no, unless your software takes under ${describeBudget((1 - shareToSave) * basis.processingMs)} an operation`
+        : `yes if your software adds under ${describeBudget(slowSoftwareMs * shareThatMeets(usual, slow, objective))} to a commit`,
+  });
+  const fastest = { ...usual, estimate: slow.estimate, answer: shareToSave < 1 ? "yes" : answer };
+  return merge<Judgement>([{ ends: [fastest, slow], open }]);
 }
 
-/** The time of an operation is assumed too, so a no must hold without it. */
-function withFastestSoftware(
-  usual: Judgement,
-  point: Measurement,
-  objective: Objective,
-  basis: Basis,
-): Judgement {
-  const { metric, bound, text } = objective;
-  const { answer, estimate, margin } = usual;
-  if (answer !== "no" || estimate === null || !("percentile" in metric)) return usual;
+/** The part of an excess that the assumed time of the operations can explain. */
+export function softwareExcessOf(objective: Objective, point: Measurement, basis: Basis): number {
+  const { metric, bound } = objective;
+  const best = bestCaseOf(metric, point, basis);
+  if (best === null || !isMet(best, objective)) return 0;
   const { batch, operations, processingMs } = basis;
   const inRequest = batch === undefined ? (operations?.length ?? 1) : batch.writes + batch.reads;
-  const count = metric.kind === "request" ? inRequest : 1;
-  const low = round(
-    Math.max(estimate.low - count * processingMs, bestCaseOf(metric, point, basis) ?? 0),
-  );
-  if (low >= bound) return usual;
-  const leftMs = processingMs - (estimate.low - bound) / count;
-  return {
-    ...undecided(text, "software", point, basis),
-    estimate: { ...estimate, low },
-    margin,
-    condition: `no, unless your software takes under ${describeBudget(leftMs)} an operation`,
-  };
+  if (metric.kind !== "throughput") return (metric.kind === "request" ? inRequest : 1) * processingMs;
+  const bytes = bound * (metric.isInMegabytes ? 1e6 : requestBytesOf(basis));
+  return bytes < payloadRateOf(point) ? 1 / rateOf(metric, inRequest * processingMs, basis) : 0;
 }
 
 function judgeEstimate(point: Measurement, objective: Objective, basis?: Basis): Judgement {

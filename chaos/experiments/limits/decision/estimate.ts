@@ -171,7 +171,7 @@ function hardwareShiftOf(point: Measurement, basis: Basis): number {
   return (figureOf(median, point, basis)?.value ?? sampledMs) - sampledMs;
 }
 
-function rateOf(
+export function rateOf(
   { inFlight, isInMegabytes }: ThroughputMetric,
   requestMs: number,
   basis: Basis | undefined,

@@ -9,7 +9,7 @@ import { askedRtt, type Measurement, type Sweep } from "../../../../reports/limi
 import { floored } from "../../../../reports/limits/units.ts";
 import { merge } from "./cases.ts";
 import { curveOf } from "./curve.ts";
-import { excessOf, judge, shareThatMeets } from "./decision.ts";
+import { excessOf, judge, leastExcessOf, shareThatMeets, softwareExcessOf } from "./decision.ts";
 
 /** Keeps a flush at which the objective is met exactly out of the condition. */
 const EXCLUSION_MS = 0.001;
@@ -47,8 +47,10 @@ export function withFastestDisks({
   objectives,
 }: Question): Decision | "untried" | null {
   const range = flushRangeOf(sweep);
-  const fastMs = sweep.basis?.fastFlushMs;
-  if (range === null || fastMs === undefined) return null;
+  const { basis, measurements } = sweep;
+  const nearest = measurements.find((point) => point.level === level);
+  if (range === null || basis?.fastFlushMs === undefined || nearest === undefined) return null;
+  const fastMs = basis.fastFlushMs;
   const [usualMs, slowMs] = range;
   const usual = curveOf(sweep, level, objectives);
   const missed = usual.decision ?? usual.obstacle;
@@ -62,9 +64,9 @@ export function withFastestDisks({
     const near = usual.points[0]?.estimates[nameOf(objective.metric)];
     const far = slow?.estimates[nameOf(objective.metric)];
     if (near === undefined || far === undefined || missed.isSaturated === true) return false;
-    const excess = Math.min(excessOf(near.low, objective), excessOf(near.high, objective));
+    const excess = leastExcessOf(near, objective);
     const slope = Math.max(0, excessOf(far.value, objective) - excess) / (slowMs - usualMs);
-    return excess > slope * (usualMs - fastMs);
+    return excess > slope * (usualMs - fastMs) + softwareExcessOf(objective, nearest, basis);
   });
   return isOutOfReach ? null : "untried";
 }

@@ -16,7 +16,7 @@ import {
 } from "../../../../reports/limits/curves.ts";
 import { nameOf, type Objective } from "../../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../../reports/limits/sweep.ts";
-import { describeTime } from "../../../../reports/limits/units.ts";
+import { describeBudget, describeTime } from "../../../../reports/limits/units.ts";
 import { merge } from "./cases.ts";
 import { curveOf } from "./curve.ts";
 import { ofRequirement, REQUIREMENTS, undecided } from "./decision.ts";
@@ -158,18 +158,15 @@ function decisionAcross({ byFlush, points }: Curve, question: FlushQuestion): De
     ...undecided(usual.objective, "time", asked, sweep.basis),
     holdsUpToRttMs: null,
   };
-  const fastest = withFastestDisks(question);
   const open = (): Partial<Decision> => {
     if (usual.answer === "undecided" || !measured) return {};
     return { ...openFlush(usual.answer === "no" ? usual : slow, question), margin: usual.margin };
   };
-  const merged =
-    merge<Decision>([
-      ...[usual, slow].filter(
-        ({ objective, answer }) => objective === REQUIREMENTS.safety && answer === "no",
-      ),
-      { ends: fastest === null ? [usual, slow] : [openFlush(usual, question), usual, slow], open },
-    ]) ?? usual;
+  const fastest = withFastestDisks(question) === null ? usual : openFlush(usual, question);
+  const unsafe = [usual, slow].find(
+    ({ objective, answer }) => objective === REQUIREMENTS.safety && answer === "no",
+  );
+  const merged = unsafe ?? merge<Decision>([{ ends: [fastest, slow], open }]);
   if (merged.answer === "no") return merged;
   const reachMs =
     slow.holdsUpToRttMs && Math.min(slow.holdsUpToRttMs, usual.holdsUpToRttMs ?? Infinity);
@@ -190,24 +187,27 @@ function openFlush(
   { objective, estimate, margin, during }: Judgement,
   question: FlushQuestion,
 ): Decision {
+  const { sweep, level, objectives } = question;
   const yesWithinFlushMs = longestFlushOf(question);
-  const usual = describeTime(flushRangeOf(question.sweep)?.[0] ?? NaN);
+  const isNoOpen = yesWithinFlushMs === null && withFastestDisks(question) !== null;
+  const metric = objectives.find(({ text }) => text === objective)?.metric;
   // A test of the disk alone would leave a request's time open.
-  const isTimed = question.objectives.some(
-    ({ metric, text }) =>
-      text === objective && ("percentile" in metric || metric.kind === "throughput"),
-  );
+  const isTimed = metric !== undefined && ("percentile" in metric || metric.kind === "throughput");
+  const doubt = isTimed && isNoOpen && estimate !== null ? "base" : "flush";
+  const { cost } = curveOf(sweep, level, objectives);
+  const needed =
+    cost?.budgetMs && cost.metric === metric
+      ? `a ${metric.kind} takes under ${describeBudget(cost.budgetMs)} without distance`
+      : `${isTimed ? "a flush or an operation takes" : "your disks flush in"} under ${describeTime(flushRangeOf(sweep)?.[0] ?? NaN)}`;
   return {
-    ...ofRequirement(objective, "undecided", DOUBTS.flush),
+    ...ofRequirement(objective, "undecided", DOUBTS[doubt]),
     estimate,
     margin,
-    doubt: "flush",
+    doubt,
     remedy: isTimed ? SOFTWARE_REMEDY : FLUSH_REMEDY,
     holdsUpToRttMs: null,
     ...(during !== undefined && { during }),
-    ...(withFastestDisks(question) !== null && {
-      condition: `no, unless your disks flush in under ${usual}`,
-    }),
+    ...(isNoOpen && { condition: `no, unless ${needed}` }),
     ...(yesWithinFlushMs !== null && {
       yesWithinFlushMs,
       condition: `yes if your disks flush within ${describeTime(yesWithinFlushMs)}`,

@@ -1,7 +1,7 @@
 /** Runs `faultline limits` in the simulator, where each part of a latency is known beforehand. */
 import t from "tap";
 import { commandHere } from "../../cli/here.ts";
-import { ask, pingFile } from "./support.ts";
+import { ask, askAgain, pingFile } from "./support.ts";
 
 await t.test("single distances agree with the limit of a range", async (t) => {
   const dir = t.testdir({});
@@ -10,7 +10,8 @@ await t.test("single distances agree with the limit of a range", async (t) => {
   t.has(curve?.limit, { rttMs: 13, low: 13, high: 13 });
   t.equal(curve?.points.at(-1)?.answer, "no");
   t.equal((await ask(dir, "--rtt 12.9ms")).answer, "12.9 ms round trip: yes");
-  t.equal((await ask(dir, "--rtt 13.1ms")).answer, "13.1 ms round trip: no");
+  t.match((await ask(dir, "--rtt 13.1ms")).answer, "no, unless your software takes under 0.9 ms");
+  t.equal((await askAgain(dir, "--base-latency=2ms")).answer, "13.1 ms round trip: no");
 });
 
 await t.test("the simulator adds no delay that is not listed and settable", async (t) => {

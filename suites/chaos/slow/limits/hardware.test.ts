@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { fullSizeTest } from "../../../support/size.ts";
 import { commandHere } from "../../cli/here.ts";
-import { ask, askAsGiven } from "./support.ts";
+import { ask, askAgain, askAsGiven } from "./support.ts";
 
 const LATEST = ".faultline/limits/latest";
 
@@ -22,7 +22,8 @@ await t.test("a yes holds for a flush of 1 to 10 ms, and a no too", async (t) =>
     t.ok(out.split("\n").every(({ length }) => length <= 80));
     return out.replaceAll("\n", " ");
   };
-  t.match(await again("request p50 < 15ms"), /^12 ms round trip: no (?!.*fio)/);
+  t.match(await again("request p50 < 12ms"), /^12 ms round trip: no (?!.*fio)/);
+  t.match(await again("request p50 < 15ms"), /: no, unless a request takes under 3 ms without/);
   t.match(
     await again("request p50 < 26ms"),
     /^12 ms round trip: yes Load.* 16 to 25 ms .*beside its database.* 4 round trips, 52 to 61 ms, misses/,
@@ -38,8 +39,32 @@ await t.test("a no that faster disks would turn is a condition", async (t) => {
   // The statement and its round trip leave 0.55 ms.
   const { answer, status } = await askAsGiven(dir, flags);
   t.same([status, answer], [2, "0.45 ms round trip: yes if your disks flush within 0.5 ms"]);
-  const tighter = await commandHere(dir, "limits", "--from", LATEST, "--objective=writep50<1.4ms");
-  t.match(tighter, { status: 0, out: /^0.45 ms round trip: no\n/ });
+});
+
+await t.test("a no that faster software would turn is a condition", async (t) => {
+  const dir = t.testdir({});
+  const flags = "--rtt 2ms --samples 40 --objective writep50<2.7ms";
+  const unless = "2 ms round trip: no, unless";
+  t.has(await askAsGiven(dir, flags), {
+    status: 2,
+    answer: `${unless} a write takes under 0.7 ms without distance`,
+  });
+  for (const [more, answer] of [
+    ["--base-latency=0.6ms", "2 ms round trip: yes"],
+    ["--base-latency=0.8ms", "2 ms round trip: no"],
+    ["--objective=writep50<2ms", "2 ms round trip: no"],
+  ] as const)
+    t.has(await askAgain(dir, more), { status: 0, answer }, more);
+  t.has(await ask(dir, `${flags} --flush 0.3ms`), {
+    status: 2,
+    answer: `${unless} your software takes under 0.4 ms an operation`,
+  });
+  for (const [objective, answer] of [
+    ["throughput@1>400/s", /no, unless your software takes under 0.(2|199) ms/],
+    ["throughput@1>450/s", /no$/],
+    ["writep50<2.2ms", /no$/],
+  ] as const)
+    t.match(await askAgain(dir, "--objective", objective), { answer }, objective);
 });
 
 await t.test("a test of the disk gives no yes that the software could undo", async (t) => {
