@@ -64,6 +64,8 @@ export interface RealFacilities {
   move(geography: Geography): Promise<void>;
   /** Adjusts the proxy's delays until the links have the round trips of their distances. */
   calibrate(): Promise<void>;
+  /** The milliseconds for which the proxy holds a round trip of this link, without faults. */
+  delayOf(link: string): number;
   /**
    * The most bytes that a connection has sent within one round trip since the last call, on links
    * with `hasHandshake`.

@@ -15,6 +15,7 @@ import {
   describeFit,
   describeSetup,
   endsUndecided,
+  isUndecided,
 } from "./answer.ts";
 import { assumptionsOf, describeAssumption } from "./assumptions.ts";
 import { hasLine, PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
@@ -314,7 +315,7 @@ function limitOf(curve: Curve, sweep: Sweep): string {
   const values = {
     within: distance,
     beyond: endsUndecided(curve) ? `undecided at ${distance}` : `over ${distance}`,
-    below: "not met",
+    below: isUndecided(curve) ? "undecided" : "not met",
     unknown: "unknown",
   };
   return values[outcome];

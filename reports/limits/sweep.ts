@@ -144,6 +144,8 @@ const samplesSchema = v.object({
   isAfterFailover: v.optional(v.boolean()),
   /** This link was tried as an application's limit. */
   isTriedLimit: v.optional(v.boolean()),
+  /** For such a try: the proxy's delay, which no round trip of its link can undercut. */
+  proxyDelayMs: v.optional(amount),
   /** Set with `--rate`. It applies to the requests, or without them to the writes and reads. */
   openLoop: v.optional(
     v.object({

@@ -110,6 +110,7 @@ export class ContainerBed extends RealTime implements Bed {
       geography: () => this.links.geography,
       move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
+      delayOf: (link) => this.links.delayOf(link),
       takeLargestBurst: () => this.network.takeLargestBurst(),
     };
   }

@@ -127,6 +127,7 @@ export class RealBed extends RealTime implements Bed {
       geography: () => this.links.geography,
       move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
+      delayOf: (link) => this.links.delayOf(link),
       takeLargestBurst: async () => (await this.#server?.links.takeLargestBurst()) ?? 0,
     };
     process.once("exit", this.#killAll);

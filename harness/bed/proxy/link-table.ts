@@ -108,6 +108,10 @@ export abstract class LinkTable<Name extends LinkName = LinkName> {
     }
   }
 
+  delayOf(id: string): number {
+    return Math.round(2 * this.of(id).setMs);
+  }
+
   async cut(ids: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
     if (kind === "refuse" && direction !== "both") {
       throw new HarnessError("BAD_SCENARIO", `a refused link has no direction: ${direction}`, {

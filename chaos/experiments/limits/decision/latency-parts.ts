@@ -13,7 +13,7 @@ import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { sortedOf } from "./confidence.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
-import { countsOf, extraTrips, wholeTrips } from "./round-trips.ts";
+import { countsOf, extraTrips, QUARTILE, wholeTrips } from "./round-trips.ts";
 import { latenciesOf, sampledLatency, samplesNeeded, statisticOf } from "./samples.ts";
 import { type Base, beyondSpread, type Delays, delaysOf } from "./two-tails.ts";
 
@@ -83,7 +83,7 @@ export function sampledParts(
   const restAt = (percentile: number): Figure | null => {
     const known = { trips: sampledTrips, ...(given === null && { bound }) };
     const figure = sampledLatency({ ...metric, percentile }, own, known);
-    return figure && { ...figure, value: figure.value - linkMs };
+    return figure && { ...onAskedLink(figure, metric, own), value: figure.value - linkMs };
   };
   const rest = restAt(metric.percentile);
   if (rest === null) return null;
@@ -125,6 +125,18 @@ function linkTimeOf(kind: Timed, point: Measurement, trips: number): number {
   if (ms.length === 0 || falseFailovers > 0) return pingedMs;
   // Jitter makes up to half of the requests faster than the link.
   return Math.min(pingedMs, quantileSorted(sortedOf(ms), isPlain === true ? 0 : 0.5) - ownMs);
+}
+
+/**
+ * An application's slow requests may consist of round trips that the count has not seen. Where the
+ * bed's link was shorter than asked, those were too short as well.
+ */
+function onAskedLink(time: Figure, { kind }: LatencyMetric, point: Measurement): Figure {
+  const { setRttMs, rttBeforeMs, isAfterFailover } = point;
+  if (isAfterFailover === undefined || rttBeforeMs >= setRttMs) return time;
+  const quickMs = quantileSorted(sortedOf(latenciesOf(kind, point).ms), QUARTILE);
+  const unseenTrips = Math.max(0, time.value - quickMs) / rttBeforeMs;
+  return between(time, "trips", time.value, time.value + unseenTrips * (setRttMs - rttBeforeMs));
 }
 
 function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {

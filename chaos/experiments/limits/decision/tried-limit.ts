@@ -2,6 +2,9 @@
  * Finds an application's limit by trying it. The limit is the longest link on which every request
  * was sampled and got a yes. An estimate only chooses the link to try next, because a count of round
  * trips can miss the slow requests that set a percentile.
+ *
+ * A try counts for its proxy's delay, not for the round trip that it aimed at. The proxy has whole
+ * milliseconds, and is set short by what this machine adds to a ping. Each statement multiplies that.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
@@ -42,6 +45,8 @@ export interface TriedLimit {
 /** What the points of one request show. A round trip is -Infinity where there is none. */
 interface Reach {
   readonly heldMs: number;
+  /** The least length that the link of `heldMs` had. */
+  readonly provenMs: number;
   /** The link to try, or `heldMs` if none is worth it. */
   readonly aimMs: number;
   /** Where the objectives are expected to fail. */
@@ -64,7 +69,7 @@ export function triedLimitOf(
     .sort((left, right) => left.aimMs - right.aimMs);
   if (least("failsMs") === 0) return { rttMs: 0, isLocated: true, next: null };
   return {
-    rttMs: heldMs > 0 ? heldMs : null,
+    rttMs: least("provenMs") > 0 ? least("provenMs") : null,
     isLocated: heldMs >= LOCATED_SHARE * least("failsMs"),
     next: untried === undefined ? null : { request: reaches.indexOf(untried), rttMs: aimMs },
   };
@@ -80,7 +85,7 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
   const held = passed.at(-1);
   if (held === undefined) {
     const canShorten = sorted[0] !== undefined && sorted[0].setRttMs > 0;
-    return { heldMs: -Infinity, aimMs: canShorten ? 0 : -Infinity, failsMs: noMs };
+    return { heldMs: -Infinity, provenMs: -Infinity, aimMs: canShorten ? 0 : -Infinity, failsMs: noMs };
   }
   const heldMs = held.setRttMs;
   const beyond = sorted.find(({ setRttMs }) => setRttMs > heldMs);
@@ -99,6 +104,7 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
   );
   return {
     heldMs,
+    provenMs: Math.max(...passed.map(({ setRttMs, proxyDelayMs = setRttMs }) => Math.min(setRttMs, proxyDelayMs))),
     aimMs: aimMs > GAIN_MIN * heldMs ? aimMs : heldMs,
     failsMs: Math.min(noMs, beyond?.setRttMs === noMs ? estimateMs : crossing(passed[0], "value")),
   };

@@ -27,6 +27,7 @@ import { driftOf, MachineWatch } from "./overload.ts";
 import { addFigures } from "./point-checks.ts";
 import { loseActiveSite, untilRedundant } from "./site-loss.ts";
 import { unlessStalled } from "./stalls.ts";
+import { spanOf } from "./testbed.ts";
 import { linkRoundTrip, watchedBy } from "./watched.ts";
 import type { RequestSource } from "./workload-requests.ts";
 
@@ -314,6 +315,7 @@ async function sampleAt(
   const began = rig.now();
   point.rttBeforeMs = await linkRoundTrip(experiment, machine, point.setRttMs);
   point.rttAfterMs = point.rttBeforeMs;
+  if (point.isTriedLimit === true) point.proxyDelayMs = rig.real?.delayOf(spanOf(rig));
   try {
     const watched = watchedBy(machine, experiment, point);
     await impaired(experiment, () => measureRequests(watched, point, source));

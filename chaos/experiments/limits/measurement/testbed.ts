@@ -29,7 +29,7 @@ export interface Testbed {
 }
 
 /** The link that spans the distance. */
-function spanOf({ topology }: Rig): string {
+export function spanOf({ topology }: Rig): string {
   const links = [...topology.links, ...(topology.clientLinks ?? [])];
   const link =
     links.find((named) => named.channel === "wan" || isBetweenSites(named, topology)) ?? links[0];

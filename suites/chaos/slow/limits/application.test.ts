@@ -99,6 +99,26 @@ await t.test(
   },
 );
 
+await t.test("a try counts for its proxy's delay, and not for its aim", async (t) => {
+  const sweep = { ...applicationAt([2, 7.6]), rttsMs: [2] };
+  const limitWith = (proxyDelayMs: number) => {
+    for (const { measurements } of sweep.application?.series ?? [])
+      Object.assign(measurements[1] ?? {}, { isTriedLimit: true, proxyDelayMs });
+    return judged(sweep, "request p95 < 100ms").curves[0]?.afterFailover?.limitRttMs;
+  };
+  t.same([6, 8].map(limitWith), [6, 7.6]);
+});
+
+await t.test("a link that was too short gives slow requests no yes", async (t) => {
+  const sweep = applicationAt([3.5]);
+  // One write in ten takes 50 round trips, and so 195 ms on the link that was asked for.
+  const ms = Array.from({ length: 200 }, (_, at) => OWN_MS + 3 * (at % 10 === 0 ? 50 : 10));
+  const short = { rttBeforeMs: 3, rttAfterMs: 3, requests: { ms, ownMs: 0, failed: 0 } };
+  Object.assign(sweep.application?.series[1]?.measurements[0] ?? {}, short);
+  t.match(answerOf(judged(sweep, "request p95 < 194ms")), ": undecided");
+  t.match(answerOf(judged(sweep, "request p95 < 196ms")), ": yes");
+});
+
 await t.test("a range has the limit of each placement", async (t) => {
   const findings = judged(applicationAt([0, 30]), "request p95 < 60ms");
   t.match(answerOf(findings), /\(4\.0 ms round.*after a failover.*\(20\.0 ms round.*beside/);
