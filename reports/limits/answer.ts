@@ -91,7 +91,10 @@ function clause(curve: Curve, { sweep, objectives }: Findings, when = ""): strin
 /** Whether a range's sentence for this curve has neither a limit, nor a firm pass or failure. */
 export function isUndecided(curve: Curve): boolean {
   const { outcome, points, obstacle } = curve;
-  if (outcome === "below") return obstacle?.answer === "undecided" && points.find(({ isOnCurve }) => isOnCurve)?.answer !== "no";
+  if (outcome === "below")
+    return (
+      obstacle?.answer === "undecided" && points.find(({ isOnCurve }) => isOnCurve)?.answer !== "no"
+    );
   return outcome === "unknown" || !hasYes(points) || (outcome === "beyond" && endsUndecided(curve));
 }
 

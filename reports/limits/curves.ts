@@ -137,6 +137,7 @@ export const DOUBTS = {
   single: "it was measured once, and varies by more than its margin",
   trips: "the number of round trips is uncertain",
   base: "it depends on the time without distance",
+  emulated: "the VM was emulated, so only its round trips carry over",
   flush: "it depends on your disks' flush time",
   software: "it depends on your software's time, which a test of the disk leaves out",
   spread: "it depends on how much the time without distance varies",

@@ -80,8 +80,10 @@ export function placementsTableOf({ curves, sweep }: Findings): readonly (readon
         .flat()
         .join(" "),
     ),
-    // The answer for a range has its limits.
-    ...(isRange ? [] : [row("limit", (placement) => describeLimit(placement, sweep))]),
+    // The answer for a range has its limits, and an emulated VM cannot try one.
+    ...(isRange || sweep.basis?.isEmulated === true
+      ? []
+      : [row("limit", (placement) => describeLimit(placement, sweep))]),
   ];
 }
 

@@ -80,6 +80,8 @@ const basisSchema = v.object({
   fastFlushMs: v.optional(amount),
   /** A no must hold without `processingMs`. Absent up to release 0.9.0. */
   isSoftwareAssumed: v.optional(v.boolean()),
+  /** The application ran in an emulated VM, so only its round trips count, and none of its times. */
+  isEmulated: v.optional(v.boolean()),
   /** Set if only the disk was timed: the most that software is assumed to add to each flush. */
   slowSoftwareMs: v.optional(amount),
   /** A stated time includes the waits for the simulated log, so it varies at least as they do. */

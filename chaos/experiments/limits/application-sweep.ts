@@ -9,9 +9,9 @@ import { runPointInCompose, type SweepRun } from "./point-runner.ts";
 import { specOf } from "./sweeper.ts";
 
 export async function sweepApplication(sweep: Sweep, run: SweepRun): Promise<void> {
-  const { method, sites, system, stretch, timeLimitMs } = run.settings;
+  const { method, levels, sites, system, stretch, timeLimitMs } = run.settings;
   const site = applicationSiteOf(system);
-  const spec = { ...specOf(run, 2, sites[0]), preferred: site };
+  const spec = { ...specOf(run, Math.max(...levels), sites[0]), preferred: site };
   const { rttsMs } = sweep;
   const isAsked = rttsMs.length === 1;
   const allowedMs = Number.isFinite(timeLimitMs) ? timeLimitMs : undefined;

@@ -237,7 +237,7 @@ function decisionOf(
     ...(link === undefined ? [] : judgeInterruptions(link, asked)),
     ...(link === undefined ? [] : judgeWaits(link, asked, objectives, basis)),
   ]);
-  if (worst.answer !== "yes" || link?.stretch !== undefined)
+  if (worst.answer !== "yes" || link?.stretch !== undefined || basis?.isEmulated === true)
     return { ...worst, holdsUpToRttMs: null };
   const holds =
     calculatedReach(asked, objectives, sweep) ?? searchedReach(measured, objectives, sweep, curve);

@@ -100,9 +100,11 @@ export function undecided(
   };
 }
 
-/** A broken requirement is a no, unless the machine was busy, which can break one by itself. */
+/** A broken requirement is a no, unless a busy machine or an emulator may have broken it. */
 function broken(point: Measurement, name: string, why: string, basis?: Basis): Judgement {
-  return isUsable(point) ? ofRequirement(name, "no", why) : undecided(name, "busy", point, basis);
+  return isUsable(point) && basis?.isEmulated !== true
+    ? ofRequirement(name, "no", why)
+    : undecided(name, "busy", point, basis);
 }
 
 function judgeService(point: Measurement, basis?: Basis): readonly Judgement[] {
@@ -278,7 +280,8 @@ export function softwareExcessOf(objective: Objective, point: Measurement, basis
   if (best === null || !isMet(best, objective)) return 0;
   const { batch, operations, processingMs } = basis;
   const inRequest = batch === undefined ? (operations?.length ?? 1) : batch.writes + batch.reads;
-  if (metric.kind !== "throughput") return (metric.kind === "request" ? inRequest : 1) * processingMs;
+  if (metric.kind !== "throughput")
+    return (metric.kind === "request" ? inRequest : 1) * processingMs;
   const bytes = bound * (metric.isInMegabytes ? 1e6 : requestBytesOf(basis));
   return bytes < payloadRateOf(point) ? 1 / rateOf(metric, inRequest * processingMs, basis) : 0;
 }
@@ -289,6 +292,7 @@ function judgeEstimate(point: Measurement, objective: Objective, basis?: Basis):
     ...undecided(text, doubt, point, basis),
     remedy: remedyFor(doubt, point, basis, objective),
   });
+  if (basis?.isEmulated === true && basis.stated === undefined) return open("emulated");
   const [saturated] = "percentile" in metric ? judgeRate(point, basis) : [];
   if (saturated !== undefined) return { ...saturated, objective: text };
   const figure = figureOf(metric, point, basis, bound) ?? missedByDistance(point, objective, basis);

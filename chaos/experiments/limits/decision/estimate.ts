@@ -45,7 +45,10 @@ export function figureOf(
   const parts = partsOf(metric, point, basis, bound);
   if (parts !== null) return parts.total;
   // Without a count, the bed's own time cannot be replaced.
-  const isReplaced = basis.source === "calculated" || basis.stated?.kind === metric.kind;
+  const isReplaced =
+    basis.isEmulated === true ||
+    basis.source === "calculated" ||
+    basis.stated?.kind === metric.kind;
   return isReplaced ? null : sampledLatency(metric, deciding(point), { bound });
 }
 

@@ -12,6 +12,7 @@ import { mean, min, quantile, quantileSorted, sum } from "simple-statistics";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { sortedOf } from "./confidence.ts";
+import { emulatedParts } from "./emulated.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { countsOf, extraTrips, QUARTILE, wholeTrips } from "./round-trips.ts";
 import { latenciesOf, sampledLatency, samplesNeeded, statisticOf } from "./samples.ts";
@@ -67,6 +68,8 @@ export function sampledParts(
   if (counts === null || trips === null) return null;
   const distance = mapped(trips, (count) => count * point.setRttMs);
   const given = givenBase(metric, point, basis, trips.value);
+  if (basis.isEmulated === true)
+    return given && counts[0] ? emulatedParts(metric, counts[0], given, point.setRttMs) : null;
   const extra =
     own.isPlain === true && basis.source !== "simulated"
       ? mapped(extraTrips(counts, metric), (count) => count * point.setRttMs)

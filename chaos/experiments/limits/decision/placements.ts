@@ -163,7 +163,11 @@ function placed(question: Question, isAfterFailover: boolean): Placed {
   const checked = check === undefined ? timed : overruled(timed, check, sweep);
   // Of two equal answers the first is shown, which must be the cause of the other.
   const worst = worstOf(isReached ? [checked, timed] : [timed, checked]);
-  const canHold = isReached && check === undefined && sweep.link?.stretch === undefined;
+  const canHold =
+    isReached &&
+    check === undefined &&
+    sweep.link?.stretch === undefined &&
+    sweep.basis?.isEmulated !== true;
   const { curve, ...limit } = canHold
     ? withLimit(worst, series, question)
     : { curve: worst, limitRttMs: null };

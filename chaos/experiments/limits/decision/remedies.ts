@@ -42,7 +42,10 @@ export function remedyFor(
   const onLink =
     protectionLevelOf(point) === null ? "Time these requests across the real link" : ON_REAL_LINK;
   const remedies: Record<Doubt, string> = {
-    few: sample,
+    few:
+      basis?.isEmulated === true
+        ? `${moreSamples(point, objective)} with --time-limit ${minutes}m`
+        : sample,
     close: sample,
     queue: sample,
     time: longer,
@@ -55,6 +58,8 @@ export function remedyFor(
       basis?.stated === undefined
         ? "State that time with --base-latency"
         : "Leave out --base-latency to judge the cluster as it ran",
+    emulated:
+      "Give the time without distance on your hardware as --base-latency, which --from takes too",
     flush: FLUSH_REMEDY,
     software: SOFTWARE_REMEDY,
     spread: `Give its median too, as in --base-latency ${(basis?.stated?.ms ?? 0) / 2}ms,${basis?.stated?.ms}ms`,
@@ -81,7 +86,12 @@ function rampRemedy(point: Measurement): string {
 
 function moreSamples(point: Measurement, objective: Objective | undefined): string {
   const { writesMs, readsMs, requests, counts } = point;
-  const lists = [writesMs, readsMs, requests?.ms ?? [], counts?.write?.farMs ?? []];
+  const lists = [
+    writesMs,
+    readsMs,
+    requests?.ms ?? [],
+    (counts?.write ?? counts?.request)?.farMs ?? [],
+  ];
   const taken = Math.max(...lists.map(({ length }) => length));
   if (taken >= SAMPLES_MAX) return "This distance is the limit itself, so ask about a shorter one";
   const wanted = 2 * Math.max(2 * taken, samplesWanted(point, objective ? [objective] : []));

@@ -85,7 +85,12 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
   const held = passed.at(-1);
   if (held === undefined) {
     const canShorten = sorted[0] !== undefined && sorted[0].setRttMs > 0;
-    return { heldMs: -Infinity, provenMs: -Infinity, aimMs: canShorten ? 0 : -Infinity, failsMs: noMs };
+    return {
+      heldMs: -Infinity,
+      provenMs: -Infinity,
+      aimMs: canShorten ? 0 : -Infinity,
+      failsMs: noMs,
+    };
   }
   const heldMs = held.setRttMs;
   const beyond = sorted.find(({ setRttMs }) => setRttMs > heldMs);
@@ -104,7 +109,9 @@ function reachOf(points: readonly Measurement[], question: LimitQuestion): Reach
   );
   return {
     heldMs,
-    provenMs: Math.max(...passed.map(({ setRttMs, proxyDelayMs = setRttMs }) => Math.min(setRttMs, proxyDelayMs))),
+    provenMs: Math.max(
+      ...passed.map(({ setRttMs, proxyDelayMs = setRttMs }) => Math.min(setRttMs, proxyDelayMs)),
+    ),
     aimMs: aimMs > GAIN_MIN * heldMs ? aimMs : heldMs,
     failsMs: Math.min(noMs, beyond?.setRttMs === noMs ? estimateMs : crossing(passed[0], "value")),
   };

@@ -37,9 +37,10 @@ export function idleMsAt(rttMs: number): number {
   return Math.min(rttMs, IDLE_MAX_MS);
 }
 
-/** One client makes fixed operations on a clean, emulated link. */
+/** One client makes fixed operations on a clean, emulated link, or only round trips count. */
 export function isPlain(experiment: Experiment): boolean {
-  const { impairment, rate, workload, bed } = experiment;
+  const { impairment, rate, workload, bed, basis } = experiment;
+  if (basis?.isEmulated === true) return true;
   if (sampledClientsOf(experiment, unitOf(experiment)) > 1) return false;
   const { latencyMs, jitterMs, rateKBps, lossPercent = 0, spikes = [] } = impairment ?? NO_DELAY;
   const isClean = latencyMs + jitterMs + rateKBps + lossPercent + spikes.length === 0;
@@ -65,7 +66,8 @@ export function kindsOf({
 /** Whether this cluster's own time is taken out of its samples, which takes more of them. */
 export function isBaseReplaced({ basis }: Experiment): boolean {
   return (
-    basis?.source === "calculated" || (basis?.source === "measured" && basis.stated !== undefined)
+    basis?.source === "calculated" ||
+    (basis?.source === "measured" && (basis.stated ?? basis.isEmulated) !== undefined)
   );
 }
 

@@ -77,6 +77,8 @@ export function nextLook(
   kind: Timed,
   taken: number,
 ): number | null {
+  // These samples only show that the link serves the requests.
+  if (basis?.isEmulated === true) return taken === 0 ? firstLook : null;
   if (isAdaptive !== true) return taken === 0 ? samples : null;
   const isInBatch = kind !== "request" && (basis?.batch?.[`${kind}s`] ?? 0) > 0;
   const own = objectives.filter(({ metric }) =>

@@ -137,7 +137,8 @@ async function measurePlacement(
     await measureSeries(own, placement, source, series);
     measured.push({ source, points: series.measurements, onStep });
   }
-  if (placement.stretch === undefined) await tryLimit(experiment, placement, measured);
+  if (placement.stretch === undefined && experiment.basis?.isEmulated !== true)
+    await tryLimit(experiment, placement, measured);
 }
 
 interface Measured extends Pick<Experiment, "onStep"> {
@@ -256,6 +257,7 @@ async function measureSeries(
   const count = await undisturbed(experiment, source, isAfterFailover, async () => {
     await warmUp(experiment, source, SERVED_WITHIN_MS);
     experiment.onStep?.("counting round trips");
+    if (basis?.isEmulated === true) return countRequest(experiment, source);
     return countRequest(within(experiment, SHARES.count), source, TURNS);
   });
   const shared: Partial<Measurement> = { isAfterFailover, counts: count && { request: count } };

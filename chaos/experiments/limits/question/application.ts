@@ -8,7 +8,7 @@ import type { Objective } from "../../../../reports/limits/objective.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";
 import { parseSites } from "../../../plan/sites.ts";
 import type { WorkloadChoice } from "../load/workload.ts";
-import { badFlag, flagOf, read, roundTripsOf, type SweepFlags } from "./flags.ts";
+import { badFlag, flagOf, LINK_FLAGS, read, roundTripsOf, type SweepFlags } from "./flags.ts";
 
 const EXAMPLE =
   '--guest ./compose.yml#db --workload ./requests.http --distance 150mi --objective "request p95 < 300ms"';
@@ -42,6 +42,27 @@ export function requireApplicationQuestion(
       `${flagOf(surplus)} is for the service alone: leave out --workload or that flag`,
       EXAMPLE,
     );
+}
+
+/**
+ * At Level 3 a compose guest is emulated, and only the round trips of its requests carry over.
+ * @throws UsageError for a question that needs more
+ */
+export function requireCountedQuestion(
+  flags: SweepFlags,
+  settings: { readonly isApplication: boolean; readonly points: number },
+): void {
+  const surplus = (["rate", "flush", "ping", ...LINK_FLAGS] as const).find(
+    (flag) => flags[flag] !== undefined,
+  );
+  const refuse = (advice: string) =>
+    badFlag(
+      `at Level 3 a compose guest is emulated, so only its requests' round trips are counted: ${advice}`,
+      `${EXAMPLE} --level 3 --base-latency 20ms`,
+    );
+  if (!settings.isApplication) throw refuse("give a request file or a URL as --workload");
+  if (surplus !== undefined) throw refuse(`leave out ${flagOf(surplus)}`);
+  if (settings.points > 1) throw refuse("ask about one distance, at this level alone");
 }
 
 /** Sizes the pair's timeouts for the long link of the count, as far as the user's own allow. */

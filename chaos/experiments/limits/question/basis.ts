@@ -62,6 +62,7 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
     ...(isAssumed && { isSoftwareAssumed: true }),
     ...(isAssumed && !flush && { fastFlushMs: NEGLIGIBLE_MS, slowFlushMs: SLOW_FLUSH_MS }),
     ...(isAssumed && flush?.isDiskOnly && { slowSoftwareMs: SLOW_SOFTWARE_MS }),
+    ...(settings.isApplication && description.guest?.isEmulated && { isEmulated: true }),
     ...(method.isDatabase && { hasLogWaits: true }),
     ...(failover && { failover }),
     ...(disk && { disk }),
@@ -108,7 +109,13 @@ export function withStatedBase(
     );
   const ownMs = (sweep.basis.batch ?? sweep.measurements[0]?.requests)?.ownMs;
   const stated = statedBase(text, objectives, sweep.request, ownMs);
-  const basis = { ...sweep.basis, stated, isSoftwareAssumed: undefined, fastFlushMs: undefined, slowSoftwareMs: undefined };
+  const basis = {
+    ...sweep.basis,
+    stated,
+    isSoftwareAssumed: undefined,
+    fastFlushMs: undefined,
+    slowSoftwareMs: undefined,
+  };
   // Only the slower disks' samples show commits that queue behind a longer flush.
   const isSlower =
     sweep.isDatabase === true && hardwareWithin(basis, ownMs).flushMs > DEFAULT_HARDWARE.flushMs;

@@ -36,10 +36,11 @@ export type Description = Pick<
   | "recording"
 >;
 
-/** Whether the guest is a VM image that runs without KVM, as it always does at Level 3. */
+/** Whether the guest is a VM that runs without KVM, as it always does at Level 3. */
 function isEmulated(flags: SweepFlags): boolean {
-  if (guestOf(flags).kind !== "image") return false;
-  return accelerator() === "tcg" || flags.level?.includes("3") === true;
+  const guest = guestOf(flags);
+  if (flags.level?.includes("3") === true) return isNative(guest);
+  return guest.kind === "image" && accelerator() === "tcg";
 }
 
 export function descriptionOf(flags: SweepFlags, method: Method, routeFactor: number): Description {

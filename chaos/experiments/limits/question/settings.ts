@@ -22,7 +22,12 @@ import { planOf } from "../../../run/suite/options.ts";
 import { samplesNeeded } from "../decision/samples.ts";
 import { REQUEST_EXAMPLE } from "../load/request-shape.ts";
 import { offeredBy } from "../load/workload.ts";
-import { isAboutApplication, requireApplicationQuestion, withRoomToCount } from "./application.ts";
+import {
+  isAboutApplication,
+  requireApplicationQuestion,
+  requireCountedQuestion,
+  withRoomToCount,
+} from "./application.ts";
 import { type Description, descriptionOf } from "./description.ts";
 import {
   badFlag,
@@ -87,6 +92,8 @@ export function settingsOf(given: SweepFlags, loaded: Loaded = {}, cwd = "."): S
   if (isApplication) requireApplicationQuestion(flags, method.objectives);
   requireMeasurable(method, system, flags);
   const rtts = roundTripsOf(flags, routeFactor);
+  if (guestOf(flags).hasApplication === true && levels.includes(3))
+    requireCountedQuestion(flags, { isApplication, points: rtts.length * levels.length });
   const description = descriptionOf(isApplication ? given : flags, method, routeFactor);
   const hasRequest = description.request !== undefined;
   const isRange = (rangeOf(flags) ?? "..").includes("..");

@@ -5,7 +5,9 @@ import { commandHere } from "../../cli/here.ts";
 
 /** Writes take the round trip plus 0 to 9.9 ms. */
 const points = [10, 30].map((rttMs) =>
-  point(rttMs, { writesMs: Array.from({ length: 100 }, (_, at) => rttMs + ((37 * at) % 100) / 10) }),
+  point(rttMs, {
+    writesMs: Array.from({ length: 100 }, (_, at) => rttMs + ((37 * at) % 100) / 10),
+  }),
 );
 const dir = t.testdir({ "sweep.json": JSON.stringify(sweepOf(points, { rttsMs: [9, 29] })) });
 
