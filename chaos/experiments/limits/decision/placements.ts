@@ -18,14 +18,9 @@ import { explained } from "./causes.ts";
 import { curveOf } from "./curve.ts";
 import { isMet, ofRequirement, REQUIREMENTS, unmetRequirement } from "./decision.ts";
 import { round } from "./figure.ts";
+import type { Question } from "./flush-condition.ts";
 import { wholeTrips } from "./round-trips.ts";
 import { triedLimitOf } from "./tried-limit.ts";
-
-interface Question {
-  readonly sweep: Sweep;
-  readonly level: number;
-  readonly objectives: readonly Objective[];
-}
 
 type Placed = Readonly<{ curve: Curve; placement: Placement }>;
 

@@ -28,7 +28,7 @@ const parse = (out: string) => JSON.parse(out) as { curves: Curve[]; folder: str
 await t.test("a sweep answers, stores its reports and can be checked again", async (t) => {
   const dir = t.testdir({});
   const swept = await commandHere(dir, ...QUICK, "--miles", "150,600", "--json");
-  t.equal(swept.status, 0);
+  t.match(swept, { status: 2, out: "but that is undecided" }, "100 samples cannot bound a p99");
   const { curves, folder } = parse(swept.out);
   t.equal(curves.length, 2);
   t.match(swept.out, /"relativeFolder": "\.faultline.limits/);
@@ -57,6 +57,7 @@ await t.test("a sweep answers, stores its reports and can be checked again", asy
   t.match(readFileSync(join(folder, "limits.csv"), "utf8"), /\r\n3,150,3.549,/);
 
   const again = await commandHere(dir, ...STORED, "--objective", "read p50 < 8ms");
+  t.equal(again.status, 0);
   t.match(
     again.out.replaceAll("\n", " "),
     /^For read p50 < 8ms, Level 2 .* beyond .* 3 reaches 296 miles/,
