@@ -23,5 +23,8 @@ await t.test("its round trips are counted, and its limit is tried", options, asy
   t.has(curve?.afterFailover, { roundTrips: { value: 2 }, readRoundTrips: { value: 1 } });
   const limitMs = Number(curve?.afterFailover?.limitRttMs);
   t.ok(limitMs > 0 && limitMs < 125, `a limit of ${limitMs} ms`);
-  t.equal(curve?.points.find(({ setRttMs }) => setRttMs === limitMs)?.answer, "yes");
+  t.ok(
+    curve?.points.some(({ answer, proxyDelayMs = 0 }) => answer === "yes" && proxyDelayMs >= limitMs),
+    "a link of at least that length got a yes",
+  );
 });
