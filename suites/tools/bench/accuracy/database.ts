@@ -43,7 +43,7 @@ const QUESTIONS: readonly Question[] = [
 ];
 const TOLERANCE = 0.1;
 
-export const DATABASE_COLUMNS = ["Question", ...PREDICTION_COLUMNS, "The same with `fio`"];
+export const DATABASE_COLUMNS = ["Question", ...PREDICTION_COLUMNS, "With `fio`: error; answers"];
 
 const flagsOf = ([request, rttMs, rate]: Question) => ({
   request,
