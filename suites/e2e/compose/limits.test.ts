@@ -24,7 +24,9 @@ await t.test("its round trips are counted, and its limit is tried", options, asy
   const limitMs = Number(curve?.afterFailover?.limitRttMs);
   t.ok(limitMs > 0 && limitMs < 125, `a limit of ${limitMs} ms`);
   t.ok(
-    curve?.points.some(({ answer, proxyDelayMs = 0 }) => answer === "yes" && proxyDelayMs >= limitMs),
+    curve?.points.some(
+      ({ answer, proxyDelayMs = 0 }) => answer === "yes" && proxyDelayMs >= limitMs,
+    ),
     "a link of at least that length got a yes",
   );
 });
