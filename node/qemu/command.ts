@@ -1,7 +1,7 @@
 /**
  * The command that runs stock QEMU with its memory in a file that the host serves.
  *
- *     host ── NBD ── nbdfuse ── memory file ── shared mapping ── QEMU
+ *     host ── relay ── FUSE ── memory file ── shared mapping ── QEMU
  *
  * The kernel tracks which pages of the mapping are written, and an `fsync` hands just those to the
  * host. So the pause for a checkpoint does not grow with the size of the memory.
@@ -12,6 +12,7 @@
 import { monitorFlags } from "../block/qemu-monitor.ts";
 import { AS_ROOT } from "../block/sandbox-script.ts";
 import { line, quote } from "../block/shell.ts";
+import { RELAY } from "./memory-file.ts";
 
 /** The sockets that the command inherits. */
 export const FD = {
@@ -28,18 +29,19 @@ export const FD = {
 } as const;
 
 const ROOT = "/dev/shm";
-const MEMORY_FILE = `${ROOT}/mount/memory`;
+const MEMORY_FILE = `${ROOT}/memory`;
 /** Where QEMU saves the state of its processors and devices. */
 export const DEVICES_FILE = `${ROOT}/devices`;
 
 /**
- * For each byte on stdin, syncs the memory and prints the device state after its length. The host
- * must not open the memory file itself: closing it would wait for the host's own reply.
+ * Of two bytes on stdin, the first syncs the memory, and the second prints the device state after
+ * its length. The host must not open the memory file itself, since it would wait for its own reply.
  */
 const SYNC = `use strict; use IO::Handle; $| = 1; undef $/;
   open my $memory, "+<", "${MEMORY_FILE}" or die "memory: $!";
   while (sysread STDIN, $_, 1) {
     $memory->sync or die "fsync: $!";
+    sysread STDIN, $_, 1 or last;
     open my $devices, "<:raw", "${DEVICES_FILE}" or die "devices: $!";
     print pack "N/a*", <$devices>;
   }`;
@@ -71,13 +73,16 @@ export function checkpointCommand(
     ...(isResumed ? ["-incoming", "defer"] : []),
   ];
   // Under root, QEMU runs as another user.
-  const access = isRoot ? "-o allow_other" : "";
+  const access = isRoot ? ",allow_other" : "";
   const script = `{ (set -e
     ulimit -c 0
     mount -t tmpfs tmpfs ${ROOT}
-    mkdir -m 755 ${ROOT}/mount
-    nbdfuse -s ${access} -P ${ROOT}/nbdfuse.pid ${MEMORY_FILE} --fd ${FD.memory} &
-    until [ -s ${ROOT}/nbdfuse.pid ]; do kill -0 $!; sleep 0.005; done
+    : >${MEMORY_FILE}
+    # The relay has no use for the disk's descriptor.
+    {
+      mount -cin -t fuse -o fd=3,rootmode=100000,user_id=0,group_id=0${access} memory ${MEMORY_FILE}
+      perl -e ${quote(RELAY)} <&3 >&${FD.memory} &
+    } 3<>/dev/fuse
     perl -e ${quote(SYNC)} <&${FD.sync} >&${FD.sync} &
     exec ${line([...qemu, ...flags])} ${FD.memory}<&- ${FD.sync}<&- ${FD.exit}>&-)
     echo $? >&${FD.exit}; } &

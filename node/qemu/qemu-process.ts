@@ -14,6 +14,8 @@ import { invariant } from "../core/invariant.ts";
 import type { Exit } from "../native/supervisor.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
 import { checkpointCommand, DEVICES_FILE, FD } from "./command.ts";
+import { type MemoryFile, serveMemoryFile } from "./memory-file.ts";
+import { readRecords } from "./records.ts";
 
 /** A shell reports a signal as a status above this. */
 const SIGNALLED = 128;
@@ -45,12 +47,12 @@ export class QemuProcess {
       isResumed,
       file.isContainer,
     );
-    const env = { PATH: file.path, LC_ALL: "C.UTF-8" };
+    const env = { PATH: file.path };
     const stdio = Array.from({ length: FD.reports + 1 }, () => "pipe" as const);
     this.#child = spawn(program, words, { cwd: "/", env, stdio });
     for (const socket of this.#child.stdio) socket?.on("error", () => undefined);
     this.monitor = new Monitor(this.#socket(FD.monitor));
-    serveNbd(this.#socket(FD.memory), this.#memoryDevice(file.checkpoints.memoryBytes));
+    serveMemoryFile(this.#socket(FD.memory), this.#memoryFile(file.checkpoints.memoryBytes));
     serveNbd(this.#socket(FD.disk), this.#diskDevice(file.imageBytes));
     readRecords(this.#socket(FD.network), (frames) => this.owner?.onFrames(frames));
     readRecords(this.#socket(FD.sync), ([state]) => state && this.#onDevices?.(state));
@@ -69,6 +71,7 @@ export class QemuProcess {
 
   /** Brings the owner's memory up to date with the stopped guest, and returns its device state. */
   async save(): Promise<Buffer> {
+    this.#socket(FD.sync).write(".");
     // Despite its name, this needs no Xen. It is QEMU's only command that saves no memory.
     await this.monitor.call("xen-save-devices-state", { filename: DEVICES_FILE, live: false });
     return new Promise((resolve) => {
@@ -127,7 +130,7 @@ export class QemuProcess {
     });
   }
 
-  #memoryDevice(size: number): NbdDevice {
+  #memoryFile(size: number): MemoryFile {
     const use = (): WorkingMemory | undefined => {
       this.isUnused = false;
       this.requests += 1;
@@ -135,12 +138,8 @@ export class QemuProcess {
     };
     return {
       size,
-      read: (offset, length, done) => done(use()?.read(offset, length) ?? new Uint8Array(length)),
-      write(offset, bytes, done) {
-        use()?.write(offset, bytes);
-        done();
-      },
-      flush: (done) => done(),
+      read: (offset, length) => use()?.read(offset, length) ?? new Uint8Array(length),
+      write: (offset, bytes) => use()?.write(offset, bytes),
     };
   }
 
@@ -156,19 +155,4 @@ export class QemuProcess {
       flush: (done) => (this.owner === null ? done() : this.owner.disk.flush(done)),
     };
   }
-}
-
-/** Splits a stream into records, each of which follows its length in 4 bytes. */
-function readRecords(socket: Duplex, take: (records: readonly Buffer[]) => void): void {
-  let rest: Buffer = Buffer.alloc(0);
-  socket.on("data", (chunk: Buffer) => {
-    const records: Buffer[] = [];
-    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
-      const end = 4 + rest.readUInt32BE();
-      records.push(rest.subarray(4, end));
-      rest = rest.subarray(end);
-    }
-    take(records);
-  });
 }

@@ -127,7 +127,8 @@ export class Runner implements Emulator {
   }
 
   stopMembers(): void {
-    if (this.#state === "running" || this.#state === "paused") this.#qemu?.stopMembers();
+    // QEMU would deliver it to a paused guest too, in the middle of a checkpoint.
+    if (this.#state === "running") this.#qemu?.stopMembers();
   }
 
   #openDisk(): WorkingDisk {

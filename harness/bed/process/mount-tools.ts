@@ -26,7 +26,7 @@ const TOOLS = {
   },
   loop: { losetup: "mount", findmnt: "util-linux" },
   fuse2fs: { fuse2fs: "fuse2fs", debugfs: "e2fsprogs", perl: "perl-base" },
-  memoryFile: { nbdfuse: "libnbd-bin", unshare: "util-linux", mount: "mount", perl: "perl-base" },
+  memoryFile: { unshare: "util-linux", mount: "mount", perl: "perl-base" },
 } as const;
 
 export function mounterHere(): Mounter {
