@@ -33,6 +33,7 @@ import {
 } from "./application.ts";
 import { parseOptions } from "./problems.ts";
 import { LOAD_FIELDS } from "./settings.ts";
+import { warmUpFor } from "./warm-up.ts";
 
 export const loadSchema = v.strictObject({
   ...v.partial(v.object(LOAD_FIELDS)).entries,
@@ -83,7 +84,8 @@ function withoutUndefined(fields: object): object {
  * @throws HarnessError BAD_SCENARIO for a setting or a workload that cannot be honoured
  */
 export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings = {}): Whole {
-  const { name, spec, probePeriodMs } = plan.workload;
+  const { name, probePeriodMs } = plan.workload;
+  const { timeoutBeyondWarmUpMs: _derived, ...spec } = plan.workload.spec;
   const { rate, options: given, ...fields } = settings;
   const hasClients = spec.kind === "reference";
   const isBuiltIn = !isModulePath(name);
@@ -102,6 +104,7 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
       ...spec,
       ...(rate === undefined || !hasClients ? {} : { rate }),
       ...withoutUndefined(fields),
+      ...warmUpFor(name, topology, fields.timeoutMs),
       ...(startsApplication(name, topology) && { sites: [applicationSiteOf(topology)] }),
       ...(Object.keys(options).length === 0 ? {} : { options }),
     },

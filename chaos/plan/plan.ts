@@ -92,6 +92,8 @@ const planSchema = v.strictObject({
       idleClients: v.exactOptional(countSchema),
       thinkMs: countSchema,
       burst: v.exactOptional(v.object({ writes: countSchema, withinMs: countSchema })),
+      warmsEmulator: v.exactOptional(v.boolean()),
+      timeoutBeyondWarmUpMs: v.exactOptional(countSchema),
       warmUpMs: countSchema,
       calmMs: countSchema,
       seed: seedSchema,
@@ -105,6 +107,8 @@ const planSchema = v.strictObject({
     probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
     /** The run lowers the probe's rate to one that the system sustains, and then removes this. */
     choosesRate: v.exactOptional(v.boolean()),
+    /** The timeout that the run has derived from its warm-up. */
+    probeTimeoutMs: v.exactOptional(countSchema),
   }),
   steps: planStepsSchema,
   /** Equal for all seeds of a scenario (steps-digest.ts). Random plans and suites have none. */

@@ -18,7 +18,8 @@ const perSecond = (periodMs: number): number => Number((1_000 / periodMs).toPrec
 export function withOpenRate(plan: Plan, earlierRate?: number): Plan {
   if (!traitsOf(plan.workload.name).replacesProbe) return plan;
   const chosen = { ...plan, workload: { ...plan.workload, choosesRate: true } };
-  return withChosenRate(chosen, earlierRate);
+  // An earlier run may have had no emulator.
+  return plan.workload.spec.warmsEmulator ? chosen : withChosenRate(chosen, earlierRate);
 }
 
 /** Opens the rate of a guest's HTTP workload, whose application may not sustain a probe's rate. */
@@ -35,10 +36,13 @@ export function withChosenRate(plan: Plan, rate: number | undefined): Plan {
   return { ...plan, workload: atPeriod(plan.workload, 1_000 / rate) };
 }
 
-/** The load as it runs now. The same object if its rate was not open. */
+/** The load as it runs now. The same object if it left nothing open. */
 export function atCurrentRate(load: Load, workload: Workload): Load {
   const status = load.choosesRate === true ? workload.probeStatus?.() : null;
-  return status ? atPeriod(load, status.periodUs / 1_000) : load;
+  const paced = status ? atPeriod(load, status.periodUs / 1_000) : load;
+  const { probeTimeoutMs } = workload;
+  const isDerived = load.spec.timeoutBeyondWarmUpMs !== undefined && probeTimeoutMs !== undefined;
+  return isDerived ? { ...paced, probeTimeoutMs } : paced;
 }
 
 function atPeriod({ choosesRate: _isOpen, ...load }: Load, probePeriodMs: number): Load {
@@ -55,7 +59,8 @@ export function rateOf({ workload }: Plan): { readonly rate?: number } {
 export function describeLoad(load: Load, plannedPeriodMs: number): string {
   const isLowered = perSecond(load.probePeriodMs) < perSecond(plannedPeriodMs);
   const why = isLowered ? " (chosen to leave the application room; --rate sets another)" : "";
-  return `load: ${load.name}, ${describeOperations(load)}${why}`;
+  const timeout = load.probeTimeoutMs ? `, with a timeout of ${load.probeTimeoutMs / 1_000} s` : "";
+  return `load: ${load.name}, ${describeOperations(load)}${why}${timeout}`;
 }
 
 function describeOperations({ name, spec, probePeriodMs }: Load): string {

@@ -88,3 +88,12 @@ function malformed(event: RunEvent, field: string, expected: string): HarnessErr
     hint: "Compare the event with docs/internals/events.md.",
   });
 }
+
+/** The connections that were reset, as reported by the switches, which outlive the hosts. */
+export function resetsIn(events: readonly RunEvent[]): number {
+  const counts = events.flatMap(({ source, what, count: sessions }) => {
+    const isReset = source.startsWith("switch ") && what === "sessions-reset";
+    return isReset && typeof sessions === "number" ? sessions : [];
+  });
+  return counts.reduce((sum, sessions) => sum + sessions, 0);
+}

@@ -15,6 +15,8 @@ export interface Call {
 
 /** What a system in containers adds to a verdict. */
 export interface StackFigures {
+  /** Present for a native guest. The connections are those of its own clients. */
+  readonly guest?: { readonly isEmulated: boolean; readonly resetConnections: number };
   readonly calls?: readonly Call[];
   /** The failed requests from the first fault on, the commonest first. */
   readonly failures?: readonly { readonly status: string; readonly count: number }[];

@@ -147,6 +147,7 @@ export const verdictSchema = v.looseObject({
       failures: v.exactOptional(v.array(v.object({ status: text, count: number }))),
       notExercised: v.exactOptional(v.array(text)),
       withoutPolicy: v.exactOptional(v.array(text)),
+      guest: v.exactOptional(v.object({ isEmulated: v.boolean(), resetConnections: number })),
       crashes: v.exactOptional(
         v.array(v.object({ service: text, count: number, status: figure, lines: v.array(text) })),
       ),

@@ -81,6 +81,10 @@ export interface WorkloadSpec {
   readonly probePeriodMs?: number | undefined;
   /** The probe is slower than `probePeriodMs` if the system does not sustain that rate. */
   readonly choosesRate?: boolean | undefined;
+  /** An emulator runs the application, so concurrent requests warm it before the load. */
+  readonly warmsEmulator?: boolean;
+  /** The probe then waits for as long as that took, plus this, in place of `timeoutMs`. */
+  readonly timeoutBeyondWarmUpMs?: number;
 }
 
 /** How the probe is being served. harness/workload/steadiness.ts defines steady service. */
@@ -105,6 +109,8 @@ export interface ProbeStatus {
 }
 
 export interface Workload {
+  /** The timeout that the probe has started with, if not the usual one. */
+  readonly probeTimeoutMs?: number | undefined;
   /** Marks the phase in the history, stamped now. */
   phase(name: "calm" | "fault"): Promise<void>;
   /** Exact in `sim`; as last reported in `local`. */

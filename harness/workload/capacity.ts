@@ -18,6 +18,8 @@ const ROUNDED = { above: 10, to: 5 } as const;
 /** A trial lasts this long, and until each client has had two replies. */
 const TRIAL = { us: 250_000, requestsPerClient: 2 } as const;
 const CLIENTS_MAX = 64;
+/** The usual size of a connection pool. */
+const WARMING_CLIENTS = 10;
 /** If doubling the clients raises throughput by less than this factor, they only queue. */
 const GAIN_MIN = 1.25;
 /** One trial without a gain may be chance, such as a cache that was still cold. */
@@ -55,11 +57,33 @@ export async function chooseRate(clock: Clock, search: RateSearch): Promise<numb
   return best >= SPARE_FACTOR * rateMax ? rateMax : Math.min(rateMax, rateFor(best));
 }
 
+/**
+ * Warms an application under an emulator, and returns its rate. Concurrent clients make it fill its
+ * pools, and go on until it gets no faster. The rate follows from one client alone, since a takeover
+ * leaves the emulator cold again, and unable to serve a crowd.
+ */
+export async function warmUp(clock: Clock, search: RateSearch): Promise<number> {
+  const { rateMax, deadline, isClosed } = search;
+  let best = 0;
+  for (let flatTrials = 0; flatTrials < FLAT_TRIALS && clock.now() < deadline && !isClosed(); ) {
+    const throughput = await throughputOf(WARMING_CLIENTS, clock, search);
+    if (throughput === 0) await clock.until(isClosed, clock.now() + TRIAL.us);
+    flatTrials = throughput < GAIN_MIN * best ? flatTrials + 1 : 0;
+    best = Math.max(best, throughput);
+  }
+  return Math.min(rateMax, rateFor(await throughputOf(1, clock, search)));
+}
+
 /** The rate for an application that serves at most `throughput` requests a second. */
 export function rateFor(throughput: number): number {
   const rate = throughput / SPARE_FACTOR;
   const step = rate > ROUNDED.above ? ROUNDED.to : 1;
   return Math.max(RATE_MIN, step * Math.floor(rate / step));
+}
+
+/** For a probe whose rate has turned out to be too high. */
+export function slowerPeriodUs(periodUs: number): number {
+  return 1_000_000 / rateFor(Math.round(1_000_000 / periodUs));
 }
 
 /** Requests served a second. A client stops at its first failure, so none is flooded with errors. */

@@ -214,6 +214,10 @@ async function main(): Promise<void> {
 
   createInterface({ input: process.stdin })
     .on("line", (line) => {
+      if (line === "slow-down") {
+        workload?.slowDown();
+        return;
+      }
       const [word = "", argument = ""] = line.trim().split(/\s+/);
       const deadline = Number(argument);
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");
@@ -240,7 +244,7 @@ async function main(): Promise<void> {
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
   const telling = tellCounts(workload);
-  tell({ ready: true });
+  tell({ ready: true, probeTimeoutMs: workload.probeTimeoutMs });
 }
 
 process.on("uncaughtException", crash);

@@ -14,7 +14,7 @@ import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { Backlog } from "./backlog.ts";
 import { Bulk, inOrder } from "./bulk.ts";
-import { chooseRate, rateFor } from "./capacity.ts";
+import { slowerPeriodUs } from "./capacity.ts";
 import type { Choice } from "./choice.ts";
 import { httpEndpoint, PING } from "./clients/http.ts";
 import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
@@ -35,10 +35,10 @@ import {
   keySpacesOf,
   placesOf,
   type SiteTarget,
-  sharedProbePeriodMs,
 } from "./places.ts";
-import { PROBE_PERIOD_US, type Probe, probeWrite, startProbe } from "./probe.ts";
+import { type Probe, probeWrite, startProbe } from "./probe.ts";
 import { ProbeCleaner } from "./probe-cleaner.ts";
+import { choosePace, type ProbePace } from "./probe-pace.ts";
 import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back.ts";
 import { awaitService } from "./readiness.ts";
 import type { Recorder } from "./recorder.ts";
@@ -87,6 +87,7 @@ export class RunningLoad implements Workload {
   /** When the probe was last served. */
   lastAckAt: Micros;
   isWarmingUp = true;
+  probeTimeoutMs: number | undefined;
   readonly #options: LoadOptions;
   readonly #owner: Owner;
   readonly #places: readonly ClientPlace<Endpoint>[];
@@ -128,13 +129,17 @@ export class RunningLoad implements Workload {
     const { spec, clock, recorder, liveMax = LIVE_MAX } = this.#options;
     const { readyMs = readyMsOf(spec) } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
-    const readyBy = clock.now() + readyMs * 1_000;
+    const beganAt = clock.now();
+    const deadline = beganAt + readyMs * 1_000;
     const spaces = keySpacesOf(spec, this.#places, liveMax);
     if (traitsOf(spec.workload).requests)
       this.#spaces = spaces.map((space) => this.#withRequests(space));
     else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
     for (const { requests } of this.#spaces) await requests?.prove(readyMs, onProgress);
-    const periodUs = await this.#choosePeriod(readyBy);
+    if (spec.warmsEmulator === true) onProgress?.("warming the application");
+    const places = this.#places.map((place) => this.#probedAt(place));
+    const pace = await choosePace(clock, { spec, places, beganAt, deadline, isClosed });
+    this.probeTimeoutMs = pace.timeoutMs;
     if (isClosed()) return;
     recorder.phase("warm-up");
     if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
@@ -143,7 +148,7 @@ export class RunningLoad implements Workload {
     if (isClosed()) return;
     this.lastAckAt = clock.now();
     if (spec.kind !== "none")
-      this.#probing = this.#places.map((place) => this.#startProbe(place, periodUs));
+      this.#probing = this.#places.map((place) => this.#startProbe(place, pace));
     this.#idle = dealt(spec.idleClients ?? 0, this.#places).map((place, index) =>
       startIdleClient(`idle${index}`, this.#systemSeat(place)),
     );
@@ -175,8 +180,7 @@ export class RunningLoad implements Workload {
   }
 
   slowDown(): void {
-    for (const { probe } of this.#probing)
-      probe.setPeriod(1_000_000 / rateFor(Math.round(1_000_000 / probe.status().periodUs)));
+    for (const { probe } of this.#probing) probe.setPeriod(slowerPeriodUs(probe.status().periodUs));
   }
 
   /**
@@ -258,7 +262,7 @@ export class RunningLoad implements Workload {
   /** Connects with the system's client. */
   #systemSeat({ recorder, target }: ClientPlace<Endpoint>, hint: DialOptions = {}): Seat {
     const { timeoutMs } = this.#options.spec;
-    return { recorder, dial: (events) => target.dial({ ...events, ...hint, timeoutMs }) };
+    return { recorder, dial: (events) => target.dial({ ...events, timeoutMs, ...hint }) };
   }
 
   /** Connects for the workload's operations. */
@@ -314,32 +318,19 @@ export class RunningLoad implements Workload {
     return this.#spaces.find(({ places }) => places.includes(place))?.requests;
   }
 
-  /** Each probe's period in µs. With `choosesRate`, they share a rate that the system sustains. */
-  async #choosePeriod(deadline: Micros): Promise<number> {
-    const { spec, clock } = this.#options;
-    const vms = new Set(this.#places.map(({ vm }) => vm)).size;
-    const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
-    const [place] = this.#places;
-    if (spec.choosesRate !== true || place === undefined || this.#isClosed) return periodMs * 1_000;
-    const target = this.#requestsAt(place)?.endpoint(place.target) ?? place.target;
-    const session = target.dial({ timeoutMs: spec.timeoutMs });
-    const probes = this.#places.length;
-    const rateMax = (probes * 1_000) / periodMs;
-    const isClosed = (): boolean => this.#isClosed;
-    const rate = await chooseRate(clock, { session, rateMax, deadline, isClosed });
-    session.close();
-    return rate === rateMax ? periodMs * 1_000 : 1_000_000 / Math.max(1, Math.floor(rate / probes));
+  #probedAt(place: ClientPlace<Endpoint>): ClientPlace<Endpoint> {
+    return { ...place, target: this.#requestsAt(place)?.endpoint(place.target) ?? place.target };
   }
 
-  #startProbe(place: ClientPlace<Endpoint>, periodUs: number): Probing {
+  #startProbe(place: ClientPlace<Endpoint>, { periodUs, timeoutMs }: ProbePace): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
     const { firstProbeKey = 0 } = spec;
     const requests = this.#requestsAt(place);
-    const target = requests?.endpoint(place.target) ?? place.target;
+    const { target } = this.#probedAt(place);
     const { operations, pace } = target;
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;
-    const seat = this.#systemSeat({ ...place, target });
-    const timeoutUs = 1_000 * (spec.timeoutMs ?? TIMEOUT_MS);
+    const seat = this.#systemSeat({ ...place, target }, { timeoutMs });
+    const timeoutUs = 1_000 * (timeoutMs ?? TIMEOUT_MS);
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,

@@ -3,12 +3,15 @@ import type { VariedSetting } from "../../harness/record/variation.ts";
 import { valuesText } from "../../harness/record/variation.ts";
 import {
   amountText,
+  comparesLevels,
   type Experiment,
   type ExperimentCell,
   FIGURES,
   type Figure,
+  LEVEL_FIGURES,
   type Spread,
   spreadOf,
+  spreadText,
 } from "./experiment.ts";
 import { groupBy } from "./lists.ts";
 
@@ -82,6 +85,7 @@ interface Change {
  * that changed with that setting.
  */
 export function whatChanged(experiment: Experiment): string {
+  if (comparesLevels(experiment)) return describeLevels(experiment);
   const changed = experiment.names
     .map((_name, axis) => curvesAgainst(experiment, axis))
     .flatMap(({ name, curves }) =>
@@ -119,6 +123,22 @@ export function whatChanged(experiment: Experiment): string {
       ? ""
       : `; ${LIST.format(others.map(({ figure }) => figure.label))} changed too`;
   return `${subject} ${LIST.format(parts)}${rest}.`;
+}
+
+function describeLevels({ cells }: Experiment): string {
+  const byLevel = groupBy(
+    cells.flatMap(({ runs }) => runs),
+    ({ level }) => String(level),
+  );
+  const sentences = [...byLevel].map(([level, runs]) => {
+    const totals = LEVEL_FIGURES.map((figure) => {
+      const total = spreadText({ settings: [], verdict: "pass", runs }, figure);
+      if (total === "-") return `no count of ${figure.label}`;
+      return `${total} ${total === "1" ? figure.label.slice(0, -1) : figure.label}`;
+    });
+    return `Level ${level} had ${LIST.format(totals)}.`;
+  });
+  return sentences.join(" ");
 }
 
 /** A cell whose runs never reached their fault shows nothing about a change. */

@@ -27,6 +27,24 @@ export interface Figure {
   of(figures: RunFigures, run: VerdictDocument): number | null;
 }
 
+const LOST_WRITES: Figure = { label: "lost writes", short: "lost", of: (run) => run.lostWrites };
+
+/** What a level of protection spares the clients. Unlike times, these need no real server. */
+export const LEVEL_FIGURES: readonly Figure[] = [
+  {
+    label: "failed requests",
+    short: "failed",
+    of: (_figures, { operations, recovery }) =>
+      recovery.length === 0 ? null : operations.fail + operations.info,
+  },
+  {
+    label: "reset connections",
+    short: "reset",
+    of: (_figures, { system }) => system?.guest?.resetConnections ?? null,
+  },
+  LOST_WRITES,
+];
+
 export const FIGURES: readonly Figure[] = [
   {
     label: "downtime",
@@ -50,7 +68,7 @@ export const FIGURES: readonly Figure[] = [
     of: (run) => run.redundancyLosses,
   },
   { label: "peak divergence", short: "diverged", unit: "blocks", of: (run) => run.peakBlocks },
-  { label: "lost writes", short: "lost", of: (run) => run.lostWrites },
+  LOST_WRITES,
   {
     label: "write latency",
     short: "write",
@@ -182,6 +200,17 @@ export function amountText(value: number, { unit, endless = "no end" }: Figure):
   return unit === "ms" && value < 10 ? value.toFixed(1) : whole(value);
 }
 
+function isEmulated({ runs }: ExperimentCell): boolean {
+  return runs.some(({ system }) => system?.guest?.isEmulated === true);
+}
+
+/** Whether it runs a real program at several levels. */
+export function comparesLevels({ names, cells }: Experiment): boolean {
+  return (
+    names.includes("level") && cells.some(({ runs }) => runs.some(({ system }) => system?.guest))
+  );
+}
+
 /** The median or the total, and the range. The range is empty where it would add nothing. */
 export function spreadTexts(
   cell: ExperimentCell,
@@ -194,7 +223,8 @@ export function spreadTexts(
   const [middle, min, max] = [spread.median, spread.min, spread.max].map((value) =>
     amountText(value, figure),
   );
-  return [middle + mark, min === max || figure.hasNoRange ? "" : `${min}–${max}`];
+  const emulated = figure.unit === "ms" && isEmulated(cell) ? "*" : "";
+  return [middle + emulated + mark, min === max || figure.hasNoRange ? "" : `${min}–${max}`];
 }
 
 /** Such as `231 (225–240)`. */
@@ -208,20 +238,24 @@ export function passedText({ runs }: ExperimentCell): string {
 }
 
 /** The downtime, counts above 0, and whatever differs between cells. A note has the others. */
-export function shownFigures({ cells }: Experiment): readonly Figure[] {
-  return FIGURES.filter(
+export function shownFigures(experiment: Experiment): readonly Figure[] {
+  const { cells } = experiment;
+  const leading = comparesLevels(experiment) ? LEVEL_FIGURES : [];
+  const others = FIGURES.filter(({ short }) => leading.every((figure) => figure.short !== short));
+  const telling = others.filter(
     (figure) =>
       figure.short === "downtime" ||
       new Set(cells.map((cell) => spreadText(cell, figure))).size > 1 ||
       (figure.unit === undefined && cells.some((cell) => (spreadOf(cell, figure)?.total ?? 0) > 0)),
   );
+  return [...leading, ...telling];
 }
 
 function constantsNote(experiment: Experiment): string | false {
   const [cell] = experiment.cells;
   const shown = shownFigures(experiment);
   const texts = FIGURES.flatMap((figure) => {
-    if (cell === undefined || shown.includes(figure)) return [];
+    if (cell === undefined || shown.some(({ short }) => short === figure.short)) return [];
     const spread = spreadOf(cell, figure);
     if (spread === null) return figure.short === "lost" ? "lost writes not checked" : [];
     const unit = figure.unit === "ms" && Number.isFinite(spread.median) ? " ms" : "";
@@ -255,8 +289,10 @@ export function experimentNotes(experiment: Experiment): readonly string[] {
   const hasOwnRates = runs.every(({ vary }) => vary?.settings.every(({ unit }) => unit !== "/s"));
   const rates = new Set(runs.flatMap(({ rate }) => rate ?? []));
   return [
+    cells.some(isEmulated) && '"*": emulated, and so not the time of a real server.',
     preElectionNote(experiment),
     constantsNote(experiment),
+    comparesLevels(experiment) && "Failed requests and reset connections are totals of whole runs.",
     "Figures are the median and range of a cell's runs; lost writes and false failovers are totals. Write latency is the p50 before the first fault; p99 and failures are those under the worst fault. A false failover has no cause but a slow link or machine.",
     isPartial && '"?": some runs of the cell did not measure this.',
     adapted.has("times") &&

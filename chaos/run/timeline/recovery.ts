@@ -147,7 +147,8 @@ async function awaitService(
   if (status === null) return false;
   const { periodUs, backlogUs } = status;
   const dueAt = deadline + backlogUs;
-  const timeoutUs = 1_000 * (plan.workload.spec.timeoutMs ?? TIMEOUT_MS);
+  const timeoutUs =
+    1_000 * (plan.workload.probeTimeoutMs ?? plan.workload.spec.timeoutMs ?? TIMEOUT_MS);
   if (!(await rig.waitFor(isBack, dueAt + PROBES_AFTER_RELAPSE * periodUs + timeoutUs)))
     return false;
   return (workload.probeStatus?.()?.servedSince ?? 0) <= dueAt + periodUs;

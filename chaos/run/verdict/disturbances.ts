@@ -1,6 +1,7 @@
 /** Finds what disturbed a test, and when. excuses.ts decides which failures that explains. */
 
 import { faultsOf, healedAt } from "../../../harness/check/events.ts";
+import { type EmulatorTime, emulatorTimeIn } from "../../../harness/check/native/emulator-time.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
 import { solePeriods, unbroken } from "../../../harness/check/pair/sole-periods.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
@@ -12,6 +13,7 @@ import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
+import { guestAtLevel } from "../../../harness/systems/vm/guests/registry.ts";
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
 import { spanOf } from "../../../reports/model/figures.ts";
 import { faultOf } from "../../faults/registry.ts";
@@ -46,6 +48,7 @@ export function disturbancesIn(evidence: Measured): readonly Disturbance[] {
     lateJobIn,
     awaitedJobIn,
     strandedIn,
+    emulatorIn,
   ];
   return finders.flatMap((find) => find(evidence) ?? []);
 }
@@ -249,5 +252,28 @@ function strandedIn({ plan, injected, events, watchedTo }: Evidence): Disturbanc
     why,
     spans: [{ from, to: never }],
     explains: ["time", "outcome"],
+  };
+}
+
+/** The user's services have no emulator in production. A VM image was asked for as it is. */
+export function emulatorIn({
+  plan,
+  lines,
+  events,
+}: Evidence): (Disturbance & EmulatorTime) | undefined {
+  const { isEmulated, hasApplication } = guestAtLevel(plan.topology);
+  if (isEmulated !== true || hasApplication !== true) return undefined;
+  const isUnsteady = eventsNamed(events, "converged").some((event) => event.isUnsteady === true);
+  return {
+    ...emulatorTimeIn(lines, events),
+    excuse: "starved",
+    why: "the requests waited for the emulated VM, which says nothing about a real server",
+    explains: ["time", ...(isUnsteady ? (["outcome"] as const) : [])],
+    only: [
+      "maxDowntimeMs",
+      "minAvailability",
+      "maxWriteLatencyMs",
+      isUnsteady ? "convergence" : "expectations",
+    ],
   };
 }

@@ -3,7 +3,7 @@
  * the kind of resync and so on. `checkExpectations` combines them into the check `expectations`.
  */
 
-import { isAnnouncement } from "../../../harness/check/events.ts";
+import { isAnnouncement, resetsIn } from "../../../harness/check/events.ts";
 import { firstReturnAfter } from "../../../harness/check/recovery/redundancy-reports.ts";
 import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
@@ -36,12 +36,14 @@ export interface ExpectationInput {
   readonly calmGapMs: number;
   /** Client operations by outcome. */
   readonly operations: VerdictDocument["operations"];
+  /** How many of them an emulator has made fail. */
+  readonly emulator?: { readonly failures: number; readonly why: string } | undefined;
 }
 
 /** Fields of `expect` that other checks cover. */
 const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage", "violations"];
 
-type Found = Pick<CheckResult, "verdict" | "why" | "concern">;
+type Found = Pick<CheckResult, "verdict" | "why" | "concern" | "excuse">;
 
 /** Empty: the scenario expects nothing. */
 export function checkExpectations(input: ExpectationInput): readonly CheckResult[] {
@@ -52,9 +54,8 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   if (first === undefined) return [{ name, verdict: "unknown", why: "no fault was injected" }];
   const events = beforeTeardown(input.events);
   const later = events.filter(({ at }) => at >= first.at);
-  const { boots, alone, resync, resets, unserved } = expect;
+  const { boots, alone, resync, resets } = expect;
   const limitMs = limitFor(expect.interruptionMaxMs, input.bed);
-  const { fail, info } = input.operations;
   const { mustNotBoot = [], inResync = [], inJoin = [], mismatches } = expect;
   const instants = [
     ...inResync.map((step) => judgeInstant(faults[step - 1], step, events, RESYNC)),
@@ -69,7 +70,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
     ...count("standalone hosts", alone, () => aloneIn(later)),
     ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
     ...count("sessions reset", resets, () => resetsIn(later)),
-    ...count("failed or indeterminate operations", unserved, () => fail + info),
+    ...judgeUnserved(input),
     ...judgeMismatches(mismatches, later),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
     ...(expect.alerts ?? []).map((code) => checkAlert(events, code, first.at)),
@@ -127,13 +128,25 @@ function aloneIn(events: readonly RunEvent[]): number {
   return new Set(alone.map(({ source }) => source)).size;
 }
 
-/** Reported by the switch, which outlives the hosts. */
-function resetsIn(events: readonly RunEvent[]): number {
-  const counts = events.flatMap(({ source, what, count: sessions }) => {
-    const isReset = source.startsWith("switch ") && what === "sessions-reset";
-    return isReset && typeof sessions === "number" ? sessions : [];
-  });
-  return counts.reduce((sum, sessions) => sum + sessions, 0);
+function judgeUnserved({ expect, operations, emulator }: ExpectationInput): Found[] {
+  const judgeWithout = (excused: number): Found[] =>
+    count(
+      "failed or indeterminate operations",
+      expect.unserved,
+      () => operations.fail + operations.info - excused,
+    );
+  const found = judgeWithout(0);
+  if (
+    emulator === undefined ||
+    !found.some(isFailed) ||
+    judgeWithout(emulator.failures).some(isFailed)
+  )
+    return found;
+  return found.map(({ why }) => ({
+    verdict: "unknown",
+    excuse: "starved",
+    why: `${why}; ${emulator.why}`,
+  }));
 }
 
 function checkAlert(events: readonly RunEvent[], code: string, from: Micros): Found {

@@ -89,7 +89,7 @@ export function factsOf(evidence: Evidence): Facts {
         convergedAt: watchedTo,
         effectOf: (fault) => effectOf(fault, evidence),
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
-        timeoutMs: plan.workload.spec.timeoutMs,
+        timeoutMs: plan.workload.probeTimeoutMs ?? plan.workload.spec.timeoutMs,
         // A restart behind a load balancer may fail only the requests that were in flight.
         countsCutOff: usesServices(plan.bed),
         isServiceRequired: plan.budget === "inside" && !isBeyondPromises(evidence),

@@ -14,6 +14,7 @@ import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { withCause } from "./causes.ts";
 import { customChecksIn } from "./custom-checks.ts";
+import { emulatorIn } from "./disturbances.ts";
 import { excused } from "./excuses.ts";
 import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
@@ -57,14 +58,16 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   },
   {
     name: "expectations",
-    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, calmGapMs, all }) => {
+    check: (facts) => {
+      const { plan, events, injected, figures, calmGapMs, all } = facts;
       const operations = countOperations(all.filter(isUndeclined));
       return checkExpectations({
-        bed,
-        expect,
+        bed: plan.bed,
+        expect: plan.expect,
         events,
         faults: injected,
-        recovery,
+        recovery: figures.recovery,
+        emulator: emulatorIn(facts),
         calmGapMs,
         operations,
       });

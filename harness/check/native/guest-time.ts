@@ -37,7 +37,10 @@ class Guests {
   readonly #starts: ReadonlySet<RunEvent>;
 
   constructor(events: readonly RunEvent[]) {
-    this.#starts = new Set(guestStarts(events));
+    const isCheckpointed = eventsNamed(events, "guest")[0]?.isCheckpointed === true;
+    // Such a guest continues its boot on the next host.
+    const announced = eventsNamed(events, "vm").filter(({ state }) => state === "announced");
+    this.#starts = new Set(isCheckpointed ? announced : guestStarts(events));
   }
 
   take(event: RunEvent): void {

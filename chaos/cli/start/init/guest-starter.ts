@@ -7,6 +7,7 @@ import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import type { Level } from "../../../../harness/systems/compose-guest/read/members.ts";
 import { joinGuest } from "../../../../harness/systems/compose-guest/read/name.ts";
 import type { GuestSource } from "../../../../harness/systems/compose-guest/read/source.ts";
 import { entrancesOf } from "../../../../harness/systems/external/entrances/starters.ts";
@@ -23,6 +24,7 @@ export interface GuestChoices {
   readonly workload?: string | undefined;
   /** The other words that `run` needs, such as `--site b=app`. */
   readonly flags?: readonly string[];
+  readonly level?: Level;
 }
 
 type Part = Required<Omit<Starter, "commands">>;
@@ -34,7 +36,7 @@ type Part = Required<Omit<Starter, "commands">>;
  * @returns paths and commands for the working directory
  */
 export async function writeGuestStarter(
-  { service, workload: given, flags = [] }: GuestChoices,
+  { service, workload: given, flags = [], level = 2 }: GuestChoices,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Required<Starter>> {
   const folder = dirname(service.file);
@@ -68,9 +70,9 @@ export async function writeGuestStarter(
   };
   const parts = [
     ...(isOffered ? [orNote("request file", offerRequests)] : []),
-    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed)),
+    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed, level)),
   ];
-  const words = ["faultline", "run", FAILOVER_SCENARIOS[0], ...flagsIn(cwd)];
+  const words = ["faultline", "run", FAILOVER_SCENARIOS[level][0], ...flagsIn(cwd)];
   return {
     files: parts
       .flatMap(({ files }) => files)
@@ -80,9 +82,9 @@ export async function writeGuestStarter(
   };
 }
 
-function addWorkflow(folder: string, flags: readonly string[], needed: Needed): Part {
+function addWorkflow(folder: string, flags: readonly string[], needed: Needed, level: Level): Part {
   const project = projectAt(folder);
-  const files = createAll(folder, guestWorkflow(project, flags));
+  const files = createAll(folder, guestWorkflow(project, flags, level));
   const line = flags.map(quoted).join(" ");
   const stale = files
     .filter(({ path, state }) => state === "kept" && !hasLine(join(folder, path), line))

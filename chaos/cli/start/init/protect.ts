@@ -104,7 +104,7 @@ export async function protectCommand(
     path,
     `${TITLE} ${name}.\n# Do not edit it. To write it again: ${command}\n${body}`,
   );
-  const starter = await writeGuestStarter({ service, workload, flags: choices }, shell);
+  const starter = await writeGuestStarter({ service, workload, flags: choices, level }, shell);
   const files = [service.file, ...listOf(service.override), path].map((file) =>
     relative(shell.cwd, file),
   );

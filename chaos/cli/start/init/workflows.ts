@@ -26,7 +26,11 @@ const ATTEMPT = `\${{ github.run_id }}-\${{ github.run_attempt }}`;
 /** The names that `run` and `suite` take from each folder of the pair's workflow. */
 const INPUTS = { scenarios: "\\.(ya?ml|json)$", suites: "\\.[cm]?[jt]sx?$" } as const;
 /** A crash and a partition of the active host. */
-export const FAILOVER_SCENARIOS = ["level2/kill-active", "any/isolate-primary"] as const;
+export const FAILOVER_SCENARIOS = {
+  1: ["level1/kill-host", "level1/partition"],
+  2: ["level2/kill-active", "any/isolate-primary"],
+  3: ["level3/kill-active", "level3/blackhole-active"],
+} as const;
 
 function baselineFlag(project: Project, folder: string): string {
   return `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}${folder}}`;
@@ -193,12 +197,16 @@ ${jobOf(project, "stack-report", nightly)}`;
 }
 
 /** @param flags the words of `run` that select the protected service and the application's requests */
-export function guestWorkflow(project: Project, flags: readonly string[]): Workflow {
+export function guestWorkflow(
+  project: Project,
+  flags: readonly string[],
+  level: keyof typeof FAILOVER_SCENARIOS = 2,
+): Workflow {
   const name = `faultline-failover${suffixOf(project)}`;
   const root = wayToRoot(project);
   const run = [
     `${stepIn(project, project.folder)} >-`,
-    `faultline run ${FAILOVER_SCENARIOS.join(" ")}`,
+    `faultline run ${FAILOVER_SCENARIOS[level].join(" ")}`,
     flags.map(literal).map(quoted).join(" "),
     `--out ${root}results/failover ${REPORTERS}`,
     baselineFlag(project, "results/base"),

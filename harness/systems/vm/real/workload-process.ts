@@ -16,6 +16,7 @@ import { RUN_FILES } from "../../../record/run-folder.ts";
 import type { ProbeStatus } from "../../../rig/client.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { slowerPeriodUs } from "../../../workload/capacity.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
 import { traitsOf } from "../../../workload/traits.ts";
@@ -43,7 +44,7 @@ const probeStatus = v.object({
   rateLimited: v.number(),
 });
 const LineSchema = v.union([
-  v.object({ ready: v.literal(true) }),
+  v.object({ ready: v.literal(true), probeTimeoutMs: v.optional(v.number()) }),
   v.object({ inFlightWrites: count }),
   v.object({ probeReplies: count }),
   v.object({ probeStatus: v.nullable(probeStatus) }),
@@ -106,6 +107,12 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     inFlightWrites: () => received.inFlightWrites,
     probeReplies: () => received.probeReplies,
     probeStatus: () => received.probeStatus,
+    probeTimeoutMs: received.probeTimeoutMs,
+    slowDown() {
+      const status = received.probeStatus;
+      child.stdin.write("slow-down\n");
+      received.probeStatus = status && { ...status, periodUs: slowerPeriodUs(status.periodUs) };
+    },
     async stop() {
       child.kill();
       await within(child.ended, FINISH_GRACE_MS, () => failed(child, "it did not stop"));
@@ -139,6 +146,7 @@ function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions
   const counts = { inFlightWrites: 0, probeReplies: 0, heartbeats: 0 };
   const received = {
     ...counts,
+    probeTimeoutMs: undefined as number | undefined,
     probeStatus: null as ProbeStatus | null,
     onProgress,
     ready: ready.promise,
@@ -154,6 +162,7 @@ function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions
       fail(`it said "${text.slice(0, 100)}": ${line.why}`);
       return;
     }
+    if ("probeTimeoutMs" in line.value) received.probeTimeoutMs = line.value.probeTimeoutMs;
     if ("ready" in line.value) ready.resolve();
     if ("inFlightWrites" in line.value) received.inFlightWrites = line.value.inFlightWrites;
     if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;

@@ -18,13 +18,14 @@ kernel="console=ttyS0 8250.nr_uarts=1 quiet panic=-1 no_timer_check tsc=reliable
 # These would cost the emulator time, or a checkpoint pages.
 kernel="$kernel mitigations=off cryptomgr.notests init_on_alloc=0 transparent_hugepage=never audit=0"
 export QEMU_MODULE_DIR=$vm/emulator
+# A modern virtio device would add the state of 1,024 queues to each checkpoint.
 exec setpriv --reuid=65534 --regid=65534 --clear-groups --pdeathsig KILL -- \
   $vm/emulator/lib64/ld-linux-x86-64.so.2 --library-path $vm/emulator/lib/x86_64-linux-gnu \
   $vm/emulator/usr/bin/qemu-system-x86_64 -L $vm/emulator \
   -nodefaults -no-user-config -sandbox on -display none -serial stdio -no-reboot \
   -machine pc,smm=off,i8042=off,vmport=off,hpet=off -accel tcg,tb-size=256 \
   -kernel $vm/kernel -initrd $vm/initrd -append "$kernel" \
-  -device virtio-serial-pci,max_ports=3 \
+  -global virtio-pci.disable-modern=on -device virtio-serial-pci,max_ports=3 \
   -device virtserialport,nr=1,chardev=output -device virtserialport,nr=2,chardev=reports \
   -blockdev driver=nbd,server.type=fd,server.str=3,node-name=disk \
   -blockdev driver=file,filename=/dev/shm/system,read-only=on,locking=off,node-name=system \

@@ -5,6 +5,7 @@
 
 import { isChecked } from "../../../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../../../check/durability/read-back.ts";
+import { resetsIn } from "../../../../check/events.ts";
 import { describeBridges } from "../../../../check/native/bridges.ts";
 import { checkpointCost } from "../../../../check/native/checkpoint-cost.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
@@ -20,6 +21,7 @@ import { describeUnreachedGuest } from "../../../../check/unreached-guest.ts";
 import { grouped } from "../../../../check/wording.ts";
 import { eventsNamed, type StoredEvent } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
+import { escapeControls } from "../../../../support/input/escape.ts";
 
 const EMULATED =
   "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
@@ -53,10 +55,12 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...members.warnings,
       ...(unflushed.length > 0 ? unflushed : mirror.warnings),
       ...describeDataOutside(events),
+      ...describeVm(events),
       ...(guest.mount === "tcg" ? [EMULATED] : []),
       ...(guest.isCheckpointed === true ? [CHECKPOINTED] : []),
     ],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
+    guest: { isEmulated: guest.mount === "tcg", resetConnections: resetsIn(events) },
     figures: {
       ...commitCost(events, operations),
       ...(guest.isCheckpointed === true && checkpointCost(events)),
@@ -88,6 +92,16 @@ function describeDataOutside(events: SystemRecord["events"]): readonly string[] 
   const folders = new Set(eventsNamed(events, "guest-data").flatMap(({ outside = [] }) => outside));
   if (folders.size === 0) return [];
   return [`The service wrote data to ${[...folders].join(", ")}, which is not mirrored.`];
+}
+
+function describeVm(events: SystemRecord["events"]): readonly string[] {
+  const targets = new Set(eventsNamed(events, "guest-outgoing").map(({ target }) => target));
+  const shortage = eventsNamed(events, "alert").find(({ code }) => code === "guest-out-of-memory");
+  return [
+    shortage !== undefined && `On ${shortage.source}, ${shortage.detail}.`,
+    targets.size > 0 &&
+      `Level 3 refuses outgoing connections, and the guest tried to reach ${escapeControls([...targets].join(", "))}.`,
+  ].filter((warning) => warning !== false);
 }
 
 function describeFiles({ host, count = 0, latest = [] }: StoredEvent<"guest-files">): string {

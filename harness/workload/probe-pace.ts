@@ -1,0 +1,48 @@
+/** Chooses how often the probes send, and how long they wait for a reply. */
+import type { Micros } from "../record/types.ts";
+import type { Clock, Endpoint } from "../rig/connection.ts";
+import type { WorkloadSpec } from "../rig/rig.ts";
+import { chooseRate, warmUp } from "./capacity.ts";
+import { sharedProbePeriodMs } from "./places.ts";
+import { PROBE_PERIOD_US } from "./probe.ts";
+
+export interface ProbePace {
+  readonly periodUs: number;
+  readonly timeoutMs: number | undefined;
+}
+
+interface Setting {
+  readonly spec: Omit<WorkloadSpec, "sites">;
+  /** One for each probe. */
+  readonly places: readonly { readonly vm?: string | undefined; readonly target: Endpoint }[];
+  /** When the system got its first request. */
+  readonly beganAt: Micros;
+  readonly deadline: Micros;
+  readonly isClosed: () => boolean;
+}
+
+/**
+ * With `choosesRate`, the probes share a rate that the system sustains. A takeover makes an emulator
+ * cold again, so with `timeoutBeyondWarmUpMs` they wait for as long as it took to get warm.
+ */
+export async function choosePace(clock: Clock, setting: Setting): Promise<ProbePace> {
+  const { spec, places, beganAt, deadline, isClosed } = setting;
+  const { timeoutMs, choosesRate = false, warmsEmulator = false, timeoutBeyondWarmUpMs } = spec;
+  const vms = new Set(places.map(({ vm }) => vm)).size;
+  const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
+  const planned = { periodUs: periodMs * 1_000, timeoutMs };
+  const [place] = places;
+  if (!(choosesRate || warmsEmulator) || place === undefined || isClosed()) return planned;
+  const session = place.target.dial({ timeoutMs });
+  const rateMax = (places.length * 1_000) / periodMs;
+  const measure = warmsEmulator ? warmUp : chooseRate;
+  const rate = await measure(clock, { session, rateMax, deadline, isClosed });
+  session.close();
+  const periodUs = 1_000_000 / Math.max(1, Math.floor(rate / places.length));
+  const neededMs = (clock.now() - beganAt) / 1_000 + (timeoutBeyondWarmUpMs ?? 0);
+  return {
+    ...planned,
+    ...(choosesRate && rate !== rateMax && { periodUs }),
+    ...(timeoutBeyondWarmUpMs !== undefined && { timeoutMs: 1_000 * Math.ceil(neededMs / 1_000) }),
+  };
+}
