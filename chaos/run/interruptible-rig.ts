@@ -33,6 +33,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     probeReplies: () => workload.probeReplies?.() ?? 0,
     probeStatus: () => workload.probeStatus?.() ?? null,
     ...(workload.warmUpWithinMs !== undefined && { warmUpWithinMs: workload.warmUpWithinMs }),
+    probeTimeoutMs: workload.probeTimeoutMs,
     slowDown: () => workload.slowDown?.(),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
     stop: async () => workload.stop?.(),

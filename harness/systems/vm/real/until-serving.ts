@@ -32,7 +32,7 @@ const IDLE_MS = 10_000;
 const ILLEGAL_INSTRUCTION = 132;
 const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
 
-interface Start extends Pick<RealOptions, "signal" | "onProgress"> {
+interface Start extends Pick<RealOptions, "signal" | "onProgress" | "isKept"> {
   readonly program: HostedProgram;
   readonly spec: ClusterSpec;
   readonly isImage: boolean;
@@ -46,9 +46,14 @@ export async function untilServing(rig: Rig, start: Start): Promise<void> {
     rig.waitFor(() => signal?.aborted === true || isMet(), rig.now() + withinUs);
   const hasBegun = (): boolean =>
     eventsNamed(rig.events(), "vm").some(({ state }) => state === "booting");
+  const hasCrashed = (host: string): boolean =>
+    start.isKept !== true &&
+    eventsNamed(rig.events(), "exit").some(({ process }) => process === host);
   const isOver = (): boolean =>
     signal?.aborted === true ||
     rig.events().some(isEndOfStart) ||
+    // No host is left to enforce the deadline. The caller reports a blocked cluster.
+    rig.topology.hosts.every(hasCrashed) ||
     guestStarts(rig.events(), rig.drStatus !== undefined).length > 0;
   const latest = (): RunEvent | undefined =>
     rig.events().findLast(({ what }) => what === "guest-progress" || what === "guest-power");
