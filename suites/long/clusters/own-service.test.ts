@@ -1,4 +1,4 @@
-/** The service of the guide to suites, on real processes: what its pull requests pass and fail on. */
+/** A service with its own suite, on real processes: what its pull requests pass and fail on. */
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { needsMount } from "../../support/native.ts";
@@ -8,17 +8,13 @@ import { userProject } from "../../support/user-project.ts";
 const NEEDS = { skip: needsMount().skip || needs("postgres").skip, timeout: 900_000 };
 t.setTimeout(NEEDS.timeout);
 
-const [, section = ""] = readFileSync("docs/guides/suites.md", "utf8").split(
-  "## A service on PostgreSQL",
-);
-const [service = "", suite = ""] = [...section.matchAll(/^```js\n(.*?)^```$/gms)].map(
-  ([, code]) => code,
-);
+const service = readFileSync("suites/long/clusters/orders/service.mjs", "utf8");
+const suite = readFileSync("suites/long/clusters/orders/suite.mjs", "utf8");
 
 /** The service answers 503 for this long after the database is back. */
 function lateBy(ms: number): string {
   return `let hasFailed = false; let backAt;\n${service}`
-    .replace('"error", () => {}', '"error", () => { hasFailed = true; }')
+    .replace('"error", () => undefined', '"error", () => { hasFailed = true; }')
     .replace("} catch {", "$& hasFailed = true;")
     .replace(
       "response.end(JSON",
