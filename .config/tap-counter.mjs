@@ -1,6 +1,7 @@
 /**
  * Counts the assertions in TAP text. The point that closes a subtest counts only if it fails while
- * nothing in it did (a timeout or a crash). A file without tests fails.
+ * nothing in it did (a timeout or a crash). A file without tests fails, and one that skips
+ * all of them has no pass.
  */
 import { Parser } from "tap-parser";
 import { stringify } from "yaml";
@@ -21,10 +22,11 @@ export function countTap(text, print) {
     parser.on("child", listen);
     parser.on("assert", ({ ok, skip, todo, fullname, diag }) => {
       const hasFailures = total.failed > before.failed;
+      const hasPoints = total.passed + total.skipped > before.passed + before.skipped;
       if (skip === "no tests found") fail(`${fullname} has no tests`);
       else if (skip || todo) skipTest(fullname, skip || todo);
       else if (!ok && !hasFailures) fail(fullname, diag);
-      else if (!hasFailures && total.passed === before.passed) total.passed += 1;
+      else if (!hasFailures && !hasPoints) total.passed += 1;
       before = { ...total };
     });
   };

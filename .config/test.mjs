@@ -54,6 +54,19 @@ const isPlain = named.length + Object.keys(flags).length === 0;
 process.env.COLUMNS = "10000";
 process.env.FAULTLINE_TEST_SIZE ??= named.length > 0 || flags.long ? "full" : "small";
 
+/** 0 outside a Git checkout. */
+function sampleOfCommit() {
+  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" });
+  return status === 0 ? Number.parseInt(stdout.slice(0, 4), 16) : 0;
+}
+
+const sample = process.env.FAULTLINE_TEST_SAMPLE ?? String(sampleOfCommit());
+if (!/^\d{1,9}$/.test(sample)) {
+  console.error(`FAULTLINE_TEST_SAMPLE must be a whole number of up to 9 digits, got "${sample}"`);
+  process.exit(2);
+}
+process.env.FAULTLINE_TEST_SAMPLE = sample;
+
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");
 
 /** Exists after `tap build`. Without it, tap loads a TypeScript compiler into every test. */
@@ -158,6 +171,10 @@ if (build.status !== 0) {
   failed += suites.failed;
   if (suites.passed + suites.failed === 0) fail("the suites asserted nothing");
   console.log(`every assertion is in ${RAW_TAP}`);
+  if (process.env.FAULTLINE_TEST_SIZE === "small")
+    console.log(
+      `repeat these cases with FAULTLINE_TEST_SIZE=small FAULTLINE_TEST_SAMPLE=${sample}`,
+    );
   printNotRun(tiers, suites.skipped);
 }
 console.log(`${passed} passed, ${failed} failed`);

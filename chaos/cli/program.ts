@@ -80,7 +80,11 @@ export async function runProgram(
   }
 }
 
-function buildProgram(version: string, shell: Shell, end: (status: number) => void): Command {
+export function buildProgram(
+  version: string,
+  shell: Shell,
+  end: (status: number) => void,
+): Command {
   const program = new Command("faultline");
   program
     .description(INTRODUCTION)

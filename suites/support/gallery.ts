@@ -127,4 +127,5 @@ export async function testGallery(
     );
   }
   await Promise.all(tests);
+  t.not(tests.length, 0, "some row was selected");
 }

@@ -10,11 +10,29 @@ export function sized<const Value>(sizes: { readonly small: Value; readonly full
   return IS_FULL_SIZE ? sizes.full : sizes.small;
 }
 
-/** All cases, or at the small size `count` of them, evenly spread from the first to the last. */
+/** The runner derives it from the commit, so every case gets its turn. */
+const ROTATION = Number(process.env["FAULTLINE_TEST_SAMPLE"] ?? 0);
+
+/**
+ * All cases, or at the small size `count` of them. Each case must pass without the others.
+ * @throws Error if that selects nothing
+ */
 export function sampled<const Case>(cases: readonly Case[], count: number): readonly Case[] {
+  return sized({ small: sampleOf(cases, count, ROTATION), full: cases });
+}
+
+/** Spreads `count` places from the first case to the last, and moves each on by `rotation`. */
+export function sampleOf<Case>(
+  cases: readonly Case[],
+  count: number,
+  rotation: number,
+): readonly Case[] {
   const step = (cases.length - 1) / Math.max(1, count - 1);
-  const kept = new Set(Array.from({ length: count }, (_, index) => Math.round(index * step)));
-  return sized({ small: cases.filter((_, index) => kept.has(index)), full: cases });
+  const places = Array.from({ length: count }, (_, index) => Math.round(index * step) + rotation);
+  const sample = cases.filter((_, index) => places.some((place) => place % cases.length === index));
+  if (sample.length === 0)
+    throw new Error(`a sample of ${count} in ${cases.length} cases is empty`);
+  return sample;
 }
 
 type Body = (t: Test) => unknown;

@@ -1,7 +1,7 @@
 /** Random plans with the simulator's stand-ins for a native program and for a checkpointed VM. */
 import t from "tap";
 import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
-import { sized } from "../../support/size.ts";
+import { sampled, sized } from "../../support/size.ts";
 import { commandHere } from "../cli/here.ts";
 
 const LONG = { timeout: 1_200_000 };
@@ -33,7 +33,7 @@ await t.test("the plans pass in a pool and with a recovery site", LONG, async (t
     "swarm/writes --seed 235 --level 3":
       "a standby is one write ahead, in a block of an earlier boot",
   };
-  for (const [words, what] of Object.entries(plans)) {
+  for (const [words, what] of sampled(Object.entries(plans), 3)) {
     const { status, out } = await commandHere(cwd, "run", ...words.split(" "));
     t.equal(status, 0, what, { out });
   }

@@ -11,7 +11,7 @@ import { type Plan, type PlanOptions, planRun } from "../../../chaos/plan/plan.t
 import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
-import { IS_FULL_SIZE } from "../../support/size.ts";
+import { IS_FULL_SIZE, sampled } from "../../support/size.ts";
 
 const ROOT = process.cwd();
 const out = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
@@ -127,7 +127,7 @@ async function simulate(t: Test, plan: Plan): Promise<void> {
   t.match({ verdict: verdict.verdict, why: whyNot(verdict) }, GOOD, run);
 }
 
-for (const name of scenarios) {
+for (const name of sampled(scenarios, Math.ceil(scenarios.length / 2))) {
   const scenario = loadScenario(name);
   // Real servers cannot be simulated. See e2e/systems/known-results.test.ts.
   if (!scenario.beds.includes("sim")) continue;

@@ -14,8 +14,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
+import { buildProgram } from "../../../chaos/cli/program.ts";
 import { clusterFolder, findCluster } from "../../../chaos/live/control/cluster-file.ts";
-import { sampled, sized } from "../../support/size.ts";
+import { inShell } from "../../chaos/cli/here.ts";
+import { fullSizeTest, sampled } from "../../support/size.ts";
 import { eventually, openClient } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
@@ -55,16 +57,36 @@ async function works(t: Test, command: string): Promise<void> {
   t.equal(exitCode, 0, `${command}: ${stdout.slice(0, 500)} ${stderr.slice(-500)}`);
 }
 
-await t.test("the commands of the CI reference succeed", async (t) => {
+const DISTANCE_PAGES = ["guides/distance.md", "reference/limits-questions.md"];
+
+/** Rejects with "parsed" where the command would begin. */
+function parse(command: string): Promise<unknown> {
+  const words = [...command.matchAll(/"(.*?)"|'(.*?)'|(\S+)/g)].map(([, ...forms]) =>
+    forms.join(""),
+  );
+  return inShell(cwd, async (here) => {
+    const program = buildProgram("0.0.0", here, () => undefined);
+    program.hook("preAction", () => Promise.reject(new Error("parsed")));
+    await program.parseAsync(words.slice(1), { from: "user" });
+    return 0;
+  });
+}
+
+await t.test("the commands that other tests run have valid flags", async (t) => {
+  const ofDistance = DISTANCE_PAGES.flatMap((page) => commandsIn(page, "sh"));
+  for (const command of [...commandsIn("reference/ci.md"), ...ofDistance])
+    await t.rejects(parse(command), /^parsed$/, command);
+  await t.rejects(parse("faultline limits --distanse 5km"), /unknown option/);
+});
+
+await fullSizeTest("the commands of the CI reference succeed", async (t) => {
   const commands = commandsIn("reference/ci.md");
   t.ok(commands.length >= 3, commands.join("; "));
   for (const command of commands) await works(t, command);
 });
 
-await t.test("the commands about distance succeed", async (t) => {
-  const guide = "guides/distance.md";
-  const pages = sized({ small: [guide], full: [guide, "reference/limits-questions.md"] });
-  const commands = pages.flatMap((page) => commandsIn(page, "sh"));
+await fullSizeTest("the commands about distance succeed", async (t) => {
+  const commands = DISTANCE_PAGES.flatMap((page) => commandsIn(page, "sh"));
   t.ok(commands.length > 0);
   const replies = Array.from(
     { length: 100 },
@@ -122,7 +144,7 @@ await t.test("every block that starts a cluster has a test case", (t) => {
   t.end();
 });
 
-for (const [index, { up, says, audited }] of sampled([...SESSIONS.entries()], 2)) {
+for (const [index, { up, says, audited }] of sampled([...SESSIONS.entries()], 1)) {
   await t.test(`a cluster by hand: ${up}`, async (t) => {
     const all = commandsIn("reference/cluster.md", "sh");
     const begins = all.flatMap((line, at) => (/faultline up /.test(line) ? [at] : []));

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGallery } from "../../support/protected-stack.ts";
-import { sampled } from "../../support/size.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import {
   allText,
   checksOf,
@@ -36,8 +36,9 @@ const UNFLUSHED = [
   ["COMMIT=off", "data of db"],
 ] as const;
 
-for (const [setting, volume] of sampled(UNFLUSHED, 1)) {
-  await t.test(
+// promises.test.ts has the control of every push.
+for (const [setting, volume] of UNFLUSHED) {
+  await fullSizeTest(
     `with ${setting} it loses writes, and names the volume`,
     { ...options },
     async (t) => {

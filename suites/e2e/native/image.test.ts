@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { sampled } from "../../support/size.ts";
+import { IS_FULL_SIZE } from "../../support/size.ts";
 import {
   buildRedisImage,
   IMAGE_OPTIONS,
@@ -27,13 +27,14 @@ await t.test("Redis in the VM loses nothing if it syncs every write", NEEDS, asy
       .digest("hex");
   const before = digest();
   const hang = next("fault: pause-host, on: active, forMs: 4s");
-  const steps = sampled([KILL, hang, next("fault: cut-power, forMs: 500")], 2);
+  const hangs = IS_FULL_SIZE ? [hang] : [];
+  const steps = [KILL, ...hangs, next("fault: cut-power, forMs: 500")];
   const file = writeScenario(cwd, "all.yaml", ...steps);
   const run = await runIn(cwd, `${file} --guest ./always.qcow2 ${IMAGE_OPTIONS}`);
   t.same(problemsOf(run), []);
   t.same(
     run.recovery.map(({ fault }) => fault),
-    sampled(["restart-host", "pause-host", "cut-power"], 2),
+    ["restart-host", ...hangs.map(() => "pause-host"), "cut-power"],
   );
   t.match(
     run.checks.find(({ name }) => name === "durability"),

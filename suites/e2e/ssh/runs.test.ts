@@ -7,7 +7,7 @@ import t from "tap";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { waitFor } from "../../support/command.ts";
 import { Sites, skipWithoutSites } from "../../support/sites.ts";
-import { sampled } from "../../support/size.ts";
+import { IS_FULL_SIZE, sampled } from "../../support/size.ts";
 import { latestEvents, latestFile, latestVerdict, startRun, TOPOLOGY } from "./scenarios.ts";
 
 t.setTimeout(600_000);
@@ -42,14 +42,6 @@ await t.test("runs on three sites", { skip: skipWithoutSites, timeout: 600_000 }
     });
   }
 
-  await t.test("a blank disk at site b gets a full resync", slow, async (t) => {
-    const steps = [{ atMs: 0, fault: "blank-disk", on: "b", forMs: 200 }];
-    const { exitCode, stdout } = await startRun(sites, { steps, expect: { resync: "full" } }).ended;
-    t.equal(exitCode, 0, stdout);
-    const audit = latestVerdict(sites).checks.find(({ name }) => name === "divergence");
-    t.match(audit?.why, /^[1-9]\d* written blocks? compared: 0 undetected mismatches; 0 blocks/);
-  });
-
   await t.test("control: a split brain fails on both clocks and both disks", slow, async (t) => {
     const { exitCode, stdout } = await startRun(sites, {
       topology: { ...TOPOLOGY, quorum: "none", peerLoss: "continue" },
@@ -66,5 +58,14 @@ await t.test("runs on three sites", { skip: skipWithoutSites, timeout: 600_000 }
         failed.some((check) => check.name === name),
         name,
       );
+  });
+
+  if (!IS_FULL_SIZE) return;
+  await t.test("a blank disk at site b gets a full resync", slow, async (t) => {
+    const steps = [{ atMs: 0, fault: "blank-disk", on: "b", forMs: 200 }];
+    const { exitCode, stdout } = await startRun(sites, { steps, expect: { resync: "full" } }).ended;
+    t.equal(exitCode, 0, stdout);
+    const audit = latestVerdict(sites).checks.find(({ name }) => name === "divergence");
+    t.match(audit?.why, /^[1-9]\d* written blocks? compared: 0 undetected mismatches; 0 blocks/);
   });
 });

@@ -5,6 +5,7 @@ import t, { type Test } from "tap";
 import { builtFile } from "../../../harness/support/package-paths.ts";
 import { waitFor } from "../../support/command.ts";
 import { ADDRESSES, Sites, SSH, skipWithoutSites } from "../../support/sites.ts";
+import { IS_FULL_SIZE } from "../../support/size.ts";
 
 const ON_NFS = `const fs = require("fs");
   const { statfsSync } = fs;
@@ -104,6 +105,15 @@ await t.test(
       },
     );
 
+    await t.test("an unknown host key, even if the user's settings accept it", slow, async (t) => {
+      const path = join(sites.folder, "ssh_config");
+      const settings = readFileSync(path, "utf8");
+      t.teardown(() => writeFileSync(path, settings));
+      writeFileSync(path, `Host ams1\nHostKeyAlias other\nStrictHostKeyChecking no\n${settings}`);
+      await isRefused(t, SSH, /site b .*Host key verification failed.*\n.*Faultline turns it on/);
+    });
+
+    if (!IS_FULL_SIZE) return;
     await testFindings(t, sites);
     await t.test("a Node that the login does not find", slow, (t) =>
       isRefused(t, `${SSH},b.node=none`, /site b .*cannot run Node.*\n.*may skip nvm/),
@@ -118,13 +128,6 @@ await t.test(
     await t.test("a refused login", slow, (t) =>
       isRefused(t, "b=ops@ams1,third=eve@par1", /site third \(eve@par1\): .*Permission denied/),
     );
-    await t.test("an unknown host key, even if the user's settings accept it", slow, async (t) => {
-      const path = join(sites.folder, "ssh_config");
-      const settings = readFileSync(path, "utf8");
-      t.teardown(() => writeFileSync(path, settings));
-      writeFileSync(path, `Host ams1\nHostKeyAlias other\nStrictHostKeyChecking no\n${settings}`);
-      await isRefused(t, SSH, /site b .*Host key verification failed.*\n.*Faultline turns it on/);
-    });
     await t.test("a closed port", slow, (t) =>
       isRefused(t, `${SSH},b.port=7444`, /site b .*site a cannot reach port 7444 of 10.88.0.2/),
     );

@@ -4,11 +4,12 @@
  */
 import t from "tap";
 import { testGallery } from "../../support/gallery.ts";
-import { sized } from "../../support/size.ts";
+import { sampled, sized } from "../../support/size.ts";
 
 t.setTimeout(900_000);
 // These runs mostly wait, and none of their times is asserted.
 t.jobs = 3;
 
 // The other servers have tests of their own.
-await testGallery(t, "slow", sized({ small: /^(nats|galera)/, full: /./ }));
+const [server] = sampled([/^nats/, /^galera/], 1);
+await testGallery(t, "slow", sized({ small: server, full: /./ }));

@@ -7,7 +7,7 @@
 import t from "tap";
 import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { SimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
-import { sampled, sized } from "../../support/size.ts";
+import { sized } from "../../support/size.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
@@ -57,7 +57,7 @@ const isWhole = ({ rig }: SimParts, host: string | null): boolean =>
 
 await t.test("TIME never goes back, over takeovers and migrations", async (t) => {
   let behind = 0;
-  for (const seed of sampled([1, 2, 3], 1)) {
+  for (const seed of sized<readonly number[]>({ small: [1], full: [1, 2, 3] })) {
     const parts = startParts({ ...SPEC, seed }, { scenario: "wall", runDir: null });
     const { rig, cluster, world } = parts;
     const told = watchTime(parts);

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
-import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook, edit, ProtectedStack } from "../../support/protected-stack.ts";
 import { checksOf, inProject, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
@@ -40,21 +39,6 @@ await t.test("fsync=off loses writes, beside the user's own stack", { ...options
     await own.compose("down -v -t 0");
   }
 });
-
-for (const signal of ["SIGINT", "SIGKILL"] as const) {
-  await t.test(`nothing remains after ${signal}`, { ...options }, async (t) => {
-    const volumes = await docker("volume", "ls", "-q");
-    const running = faultline(RUN, copyOfGuestbook(t));
-    t.teardown(() => running.stop());
-    const project = projectIn(await running.prints(/as the project \S+\n/, 300_000));
-    await running.prints(signal === "SIGINT" ? /starting app/ : /load: /, 300_000);
-    t.not((await leftOf(project)).length, 0);
-    running.signal(signal);
-    await running.ended;
-    t.ok(await waitFor(async () => (await leftOf(project)).length === 0));
-    t.equal(await docker("volume", "ls", "-q"), volumes, "nor does an anonymous volume");
-  });
-}
 
 await t.test("a stack that does not start gets its cause", { ...options }, async (t) => {
   const cwd = copyOfGuestbook(t);

@@ -120,7 +120,11 @@ await t.test(
       "    1..1",
       "not ok 3 - c.test.ts # timeout",
       "ok 4 - d.test.ts # SKIP no tests found",
-      "1..4",
+      "# Subtest: e.test.ts",
+      "    ok 1 - sixth # SKIP filter: /none/",
+      "    1..1",
+      "ok 5 - e.test.ts",
+      "1..5",
     ].join("\n");
     const script = `
     import { readFileSync } from "node:fs";
@@ -129,8 +133,8 @@ await t.test(
     const { output } = await runIn(clean, ["--input-type=module", "-e", script], stream);
     t.equal(
       output.trim(),
-      '{"passed":4,"failed":3,"skipped":1}',
-      "second, c.test.ts and the empty d.test.ts failed",
+      '{"passed":4,"failed":3,"skipped":2}',
+      "second, c.test.ts and the empty d.test.ts failed; e.test.ts ran nothing",
     );
   },
 );
