@@ -134,7 +134,9 @@ async function compare(
     );
   }
   const rangeMs = Math.max(...rangesMs);
-  const from = Math.max(...gaps.map((gap) => gap.from)) + SILENCE_MS + POLL_MS + rangeMs;
+  // It also waits for two periods of the probe, and the range includes only one.
+  const silenceMs = Math.max(SILENCE_MS, ...incidents.map(({ resolutionMs }) => resolutionMs));
+  const from = Math.max(...gaps.map((gap) => gap.from)) + silenceMs + POLL_MS + rangeMs;
   const to = Math.min(...gaps.map((gap) => gap.to)) - rangeMs;
   const during = polls.filter((poll) => poll.from > from && poll.to < to);
   if (during.length > 0)
