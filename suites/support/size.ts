@@ -21,6 +21,11 @@ export function sampled<const Case>(cases: readonly Case[], count: number): read
   return sized({ small: sampleOf(cases, count, ROTATION), full: cases });
 }
 
+/** For a feature's main case and its repeats. Every push runs the first. */
+export function firstOrAll<const Case>(cases: readonly Case[]): readonly Case[] {
+  return sized({ small: sampleOf(cases, 1, 0), full: cases });
+}
+
 /** Spreads `count` places from the first case to the last, and moves each on by `rotation`. */
 export function sampleOf<Case>(
   cases: readonly Case[],

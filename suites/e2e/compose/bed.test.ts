@@ -12,7 +12,7 @@ import type { Findings } from "../../../reports/limits/curves.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { newProject, resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
-import { fullSizeTest, sampled } from "../../support/size.ts";
+import { firstOrAll, fullSizeTest } from "../../support/size.ts";
 import { untimedCopy } from "../../support/untimed.ts";
 
 t.setTimeout(900_000);
@@ -29,7 +29,7 @@ await t.test("without an engine the message says what to do", async (t) => {
   });
 });
 
-for (const level of sampled([2, 3], 1)) {
+for (const level of firstOrAll([2, 3])) {
   await t.test(`kill-active passes at Level ${level} and leaves a record`, options, async (t) => {
     const dir = t.testdir({});
     const file = basename(untimedCopy(`level${level}/kill-active`, dir));

@@ -3,7 +3,7 @@
  * unless the machine is starved of CPU. The test runner runs no other file at the same time.
  */
 import t from "tap";
-import { sampled } from "../../support/size.ts";
+import { firstOrAll } from "../../support/size.ts";
 import { compare, measure } from "../../tools/bench/recovery.ts";
 import { FAULTS } from "../../tools/bench/repeated-failures.ts";
 
@@ -13,7 +13,7 @@ t.setTimeout(900_000);
 const SERIES = { rounds: 3, faults: FAULTS };
 const NAMES = { "restart-host": "crash", "pause-host": "hang" };
 
-for (const level of sampled([2, 3] as const, 1)) {
+for (const level of firstOrAll([2, 3] as const)) {
   await t.test(`Level ${level} recovers from a crash and a hang in time`, async (t) => {
     const simulated = await measure({ bed: "sim", level }, SERIES);
     const real = await measure({ bed: "local", level }, SERIES);

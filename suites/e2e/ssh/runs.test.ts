@@ -7,7 +7,7 @@ import t from "tap";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { waitFor } from "../../support/command.ts";
 import { Sites, skipWithoutSites } from "../../support/sites.ts";
-import { IS_FULL_SIZE, sampled } from "../../support/size.ts";
+import { firstOrAll, IS_FULL_SIZE } from "../../support/size.ts";
 import { latestEvents, latestFile, latestVerdict, startRun, TOPOLOGY } from "./scenarios.ts";
 
 t.setTimeout(600_000);
@@ -16,7 +16,7 @@ await t.test("runs on three sites", { skip: skipWithoutSites, timeout: 600_000 }
   t.teardown(() => sites.stop());
   const slow = { timeout: 120_000 };
 
-  for (const level of sampled([2, 3], 1)) {
+  for (const level of firstOrAll([2, 3])) {
     await t.test(`site b takes over from a lost site a at Level ${level}`, slow, async (t) => {
       const steps = [{ atMs: 0, fault: "cut-site-power", on: "active", forMs: 3_500 }];
       const expect = level === 2 ? { boots: 1, resync: "delta" } : { boots: 0 };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { docker } from "../../support/docker.ts";
 import { ENGINE_ADDRESSES, inJob, skipWithoutJobs as skip } from "../../support/job-container.ts";
-import { sampled } from "../../support/size.ts";
+import { firstOrAll } from "../../support/size.ts";
 import { checksOf, latestVerdict } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 300_000 };
@@ -68,7 +68,7 @@ const CASES = [
   { setup: "a mounted socket", environment: "FORGETS=1", status: 1, durability: /^fail/ },
 ] as const;
 
-for (const { setup, environment, status, durability } of sampled(CASES, 1)) {
+for (const { setup, environment, status, durability } of firstOrAll(CASES)) {
   await t.test(`a table runs through ${setup}`, { ...options }, async (t) => {
     const dir = createProject(t, environment);
     const project = join(dir, "project");

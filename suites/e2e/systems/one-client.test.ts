@@ -10,7 +10,7 @@ import { skipWithoutDocker } from "../../support/docker.ts";
 import { exampleIn } from "../../support/guide.ts";
 import { needsMount } from "../../support/native.ts";
 import { BIN, needs, nodeIn, runIn, userProject } from "../../support/servers.ts";
-import { sampled } from "../../support/size.ts";
+import { firstOrAll } from "../../support/size.ts";
 import { checksOf } from "../../support/stacks.ts";
 
 t.setTimeout(900_000);
@@ -39,18 +39,15 @@ const FILES = {
 };
 
 const redis = needs("redis-sentinel");
-for (const [kind, flags, skip] of sampled(
+for (const [kind, flags, skip] of firstOrAll([
+  ["an adapter", "--system ./adapter.mjs", redis.skip],
+  ["a native guest", "--guest ./guest.mjs", needsMount().skip || redis.skip],
   [
-    ["an adapter", "--system ./adapter.mjs", redis.skip],
-    ["a native guest", "--guest ./guest.mjs", needsMount().skip || redis.skip],
-    [
-      "a compose file",
-      "--system ./compose.yml,./store.mjs --option client=store://db",
-      skipWithoutDocker,
-    ],
-  ] as const,
-  1,
-)) {
+    "a compose file",
+    "--system ./compose.yml,./store.mjs --option client=store://db",
+    skipWithoutDocker,
+  ],
+] as const)) {
   await t.test(`one client and its checks serve ${kind}`, { ...redis, skip }, async (t) => {
     const cwd = userProject(t);
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);

@@ -10,7 +10,7 @@ import { needsMount } from "../../support/native.ts";
 import { BUGS } from "../../support/planted/bugs.ts";
 import { ADAPTER } from "../../support/planted/search.ts";
 import { problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { sampled } from "../../support/size.ts";
+import { firstOrAll } from "../../support/size.ts";
 
 t.setTimeout(600_000);
 
@@ -27,7 +27,7 @@ function run(t: Test, bug: string, fields: object): Promise<VerdictDocument> {
   return runIn(cwd, `case.json --system ${ADAPTER} --option bug=${bug}`);
 }
 
-for (const bug of sampled(["no-fsync", "early-ack"] as const, 1)) {
+for (const bug of firstOrAll(["no-fsync", "early-ack"] as const)) {
   await t.test(`${bug} is found and named`, needsMount(), async (t) => {
     const { checks } = await run(t, bug, { steps: PLANS[bug] });
     const durability = checks.find(({ name }) => name === "durability");

@@ -11,7 +11,7 @@ import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { fullSizeTest, sampled } from "../../support/size.ts";
+import { firstOrAll, fullSizeTest } from "../../support/size.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
 const needsRedis = needs("redis-sentinel");
@@ -40,7 +40,7 @@ await t.test("the fault takes effect, and the checker runs", needs("etcd"), asyn
 const needsGuest = needsMount().skip === false ? needsRedis : needsMount();
 
 const REDIS_VOLUMES = [
-  ...sampled(["f1906709", "86958241", "cffc5150"], 1).map(
+  ...firstOrAll(["f1906709", "86958241", "cffc5150"]).map(
     (release) => [release, "volume", ""] as const,
   ),
   ["a8640db0", "pool-volume", " --level 1"],
