@@ -8,8 +8,8 @@ import { userProject } from "../../support/user-project.ts";
 const NEEDS = { skip: needsMount().skip || needs("postgres").skip, timeout: 900_000 };
 t.setTimeout(NEEDS.timeout);
 
-const service = readFileSync("suites/long/clusters/orders/service.mjs", "utf8");
-const suite = readFileSync("suites/long/clusters/orders/suite.mjs", "utf8");
+const service = readFileSync("suites/long/clusters/orders/service.mjs.txt", "utf8");
+const suite = readFileSync("suites/long/clusters/orders/suite.mjs.txt", "utf8");
 
 /** The service answers 503 for this long after the database is back. */
 function lateBy(ms: number): string {
