@@ -90,11 +90,15 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
 }
 
-/** Redraws a table on a terminal. Elsewhere it prints one line for each change, and new alerts. */
+/**
+ * Redraws a table on a terminal. Elsewhere it prints one line for each change, and new alerts.
+ * @param startedAt of a command whose progress precedes these lines. Default: the cluster's clock.
+ */
 export function statusPrinter(
   out: (text: string) => void,
   screen: Screen,
   place: CommandPlace,
+  startedAt?: number,
 ): (status: ClusterStatus) => void {
   let shown = "";
   const news = new AlertNews();
@@ -113,7 +117,9 @@ export function statusPrinter(
     }
     if (renderHosts(status) !== shown) {
       shown = renderHosts(status);
-      out(`${(status.now / 1_000_000).toFixed(1).padStart(7)} s  ${shown}\n`);
+      const elapsedMs =
+        startedAt === undefined ? status.now / 1_000 : performance.now() - startedAt;
+      out(`${(elapsedMs / 1_000).toFixed(1).padStart(7)} s  ${shown}\n`);
     }
     for (const alert of news.take(status.alerts ?? [], status.now))
       out(`${alertLines(alert, screen, place).join("\n")}\n`);

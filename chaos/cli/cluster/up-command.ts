@@ -82,7 +82,7 @@ export async function upCommand(
     };
     if (!options.controller) shell.out(renderCluster(status, banner, shell.outScreen));
     else if (consoleUrl !== null) onProgress("for the web console's link, run `faultline console`");
-    const print = statusPrinter(shell.out, shell.outScreen, place);
+    const print = statusPrinter(shell.out, shell.outScreen, place, shell.startedAt);
     await service.run(shell.signal, print).finally(stopConsole);
   });
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;

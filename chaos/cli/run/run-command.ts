@@ -174,6 +174,6 @@ async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell)
     err(`${renderReason(left.verdict, errScreen)}\n`);
     const place = placeOf({ out }, shell);
     err(renderCluster(status, { runDir: shortPath(status.runDir, cwd), place }, errScreen));
-    return kept.run(shell.signal, statusPrinter(err, errScreen, place));
+    return kept.run(shell.signal, statusPrinter(err, errScreen, place, shell.startedAt));
   });
 }
