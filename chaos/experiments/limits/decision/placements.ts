@@ -90,6 +90,8 @@ function seriesAt(
 /** The case of a range has a yes if it has a limit, and the distance to plan with as its margin. */
 function caseOf(curve: Curve): Judgement & { readonly curve: Curve } {
   const { decision, outcome, marginal, planRttMs = marginal ? RTT_MAX_MS : null } = curve;
+  if (decision?.doubt === "emulated")
+    return { ...decision, margin: curve.cost?.budgetMs ?? null, curve };
   if (decision !== null) return { ...decision, curve };
   const answer = ({ below: "no", unknown: "undecided", within: "yes", beyond: "yes" } as const)[
     outcome
@@ -98,7 +100,11 @@ function caseOf(curve: Curve): Judgement & { readonly curve: Curve } {
 }
 
 function worstOf([first, ...others]: readonly [Curve, ...Curve[]]): Curve {
-  return merge([caseOf(first), ...others.map(caseOf)]).curve;
+  const { curve } = merge([caseOf(first), ...others.map(caseOf)]);
+  if (curve.decision === null || !curve.cost || Number(curve.cost.budgetMs) <= 0) return curve;
+  // `--base-latency` applies to every case, so its budget must too.
+  const budgetMs = Math.min(...[first, ...others].map(({ cost }) => cost?.budgetMs ?? NaN));
+  return { ...curve, cost: { ...curve.cost, budgetMs: budgetMs > 0 ? budgetMs : null } };
 }
 
 /** The figures of a curve under a judgement that rules out its yes and its limit. */

@@ -43,7 +43,8 @@ function ask(
   });
   const objectives = objectivesOf([`request p95 < ${boundMs}ms`]);
   const findings = findingsOf(base ? withStatedBase(sweep, base, objectives) : sweep, objectives);
-  return { ...findings.curves[0]?.decision, rows: partsTableOf(findings).slice(1) };
+  const { decision, cost } = findings.curves[0] ?? {};
+  return { ...decision, budgetMs: cost?.budgetMs, rows: partsTableOf(findings).slice(1) };
 }
 
 await t.test("without a stated time, there is only the count", async (t) => {
@@ -57,7 +58,12 @@ await t.test("without a stated time, there is only the count", async (t) => {
   }
 });
 
-await t.test("with one, the emulator's speed changes nothing", async (t) => {
+await t.test("the budget holds in both placements", async (t) => {
+  const budgetMs = Math.floor(Number(ask(60).budgetMs));
+  t.same([budgetMs, ask(60, `${budgetMs}ms`).answer], [39, "yes"]);
+});
+
+await t.test("with a stated time, the emulator's speed changes nothing", async (t) => {
   for (const ownMs of [1, 50, 2_000]) {
     t.has(ask(26, "5ms", { ownMs }), {
       answer: "yes",
