@@ -24,8 +24,8 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "harness/check/recovery/gaps.ts",
-        find: "waitOf(gap) > waitOf(best)",
-        replace: "2 * waitOf(gap) > waitOf(best)",
+        find: "lengthOf(gap) > lengthOf(best)",
+        replace: "2 * lengthOf(gap) > lengthOf(best)",
       },
     ],
     beyondPlans: {
