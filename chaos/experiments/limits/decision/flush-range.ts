@@ -190,14 +190,14 @@ function openFlush(
   const { sweep, level, objectives } = question;
   const yesWithinFlushMs = longestFlushOf(question);
   const isNoOpen = yesWithinFlushMs === null && withFastestDisks(question) !== null;
-  const metric = objectives.find(({ text }) => text === objective)?.metric;
+  const { metric, bound = NaN } = objectives.find(({ text }) => text === objective) ?? {};
   // A test of the disk alone would leave a request's time open.
   const isTimed = metric !== undefined && ("percentile" in metric || metric.kind === "throughput");
   const doubt = isTimed && isNoOpen && estimate !== null ? "base" : "flush";
   const { cost } = curveOf(sweep, level, objectives);
   const needed =
-    cost?.budgetMs && cost.metric === metric
-      ? `a ${metric.kind} takes under ${describeBudget(cost.budgetMs)} without distance`
+    cost !== undefined && cost.metric === metric
+      ? `a ${metric.kind} takes under ${describeBudget(cost.budgetMs ?? bound - cost.distanceMs.low)} without distance`
       : `${isTimed ? "a flush or an operation takes" : "your disks flush in"} under ${describeTime(flushRangeOf(sweep)?.[0] ?? NaN)}`;
   return {
     ...ofRequirement(objective, "undecided", DOUBTS[doubt]),

@@ -49,12 +49,17 @@ await t.test("a no that faster software would turn is a condition", async (t) =>
     status: 2,
     answer: `${unless} a write takes under 0.7 ms without distance`,
   });
+  t.match(
+    await askAgain(dir, "--objective=writep95<2.7ms"),
+    { status: 2, answer: "a write takes under 0.7 ms" },
+    "with too few samples for a yes",
+  );
+  t.has(await askAgain(dir, "--objective=writep50<2ms"), { answer: "2 ms round trip: no" });
   for (const [more, answer] of [
     ["--base-latency=0.6ms", "2 ms round trip: yes"],
     ["--base-latency=0.8ms", "2 ms round trip: no"],
-    ["--objective=writep50<2ms", "2 ms round trip: no"],
   ] as const)
-    t.has(await askAgain(dir, more), { status: 0, answer }, more);
+    t.has(await askAgain(dir, "--objective=writep50<2.7ms", more), { status: 0, answer }, more);
   t.has(await ask(dir, `${flags} --flush 0.3ms`), {
     status: 2,
     answer: `${unless} your software takes under 0.4 ms an operation`,
