@@ -105,7 +105,7 @@ function replyTo(opcode: number, body: Buffer, file: MemoryFile): Uint8Array | n
 /** `fuse_init_out` */
 function settings(): Buffer {
   const [major, minor] = [7, 28];
-  const readAheadBytes = 32 * 1_024;
+  const readAheadBytes = 64 * 1_024;
   const asynchronousReads = 1;
   const queuedRequests = 4_096;
   const bytes = Buffer.alloc(64);

@@ -49,7 +49,10 @@ export function guestOf(
     config: v.parse(configSchema, { name: "shop", services: Object.fromEntries(given) }),
     active: names,
     images: new Map(
-      names.map((tag) => [tag, { tag, isBuilt: false, architecture: "amd64", config: { ...BARE, ...images[tag] } }]),
+      names.map((tag) => [
+        tag,
+        { tag, isBuilt: false, architecture: "amd64", config: { ...BARE, ...images[tag] } },
+      ]),
     ),
     isIsolated,
     redact: (text) => text.replaceAll("1234", "[secret]"),

@@ -93,6 +93,15 @@ await t.test("Gitea on the pair fails with fsync=off", { ...options }, (t) =>
   losesGiteasWrites(t, copyOf(t, "gitea")),
 );
 
+await t.test("Gitea passes with its database at Level 3", { ...options }, async (t) => {
+  const folder = copyOf(t, "gitea");
+  const line = "run level3/kill-active --guest ./compose.yml#db --workload ./requests.http";
+  const { status, out, err } = await inProject(folder, line);
+  t.comment(err, out);
+  t.equal(status, 0, "exit status");
+  t.match(latestVerdict(folder), { level: 3, operations: { fail: 0, info: 0 } });
+});
+
 for (const run of WHOLE_STACK_RUNS) {
   await t.test(`all of ${run.name} with ${run.requests} in ${run.scenario}`, { ...options }, (t) =>
     agreesWithCount(t, copyOf(t, run.name), run),

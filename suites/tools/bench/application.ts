@@ -1,4 +1,4 @@
-/** The guest book with only its database on the pair, and as a whole stack, beside release 0.9.0. */
+/** The guest book with only its database on the pair, and as a whole stack, at both levels and beside release 0.9.0. */
 import { join } from "node:path";
 import { median } from "simple-statistics";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
@@ -11,6 +11,8 @@ import { atMost, fact, type Row } from "./row.ts";
 const EXAMPLE = "./docs/examples/guestbook";
 const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;
 const LIMITS = `limits --distance 150mi --objective requestp95<300ms ${WHOLE}#db`;
+const LEVEL_3_RUNS = 10;
+const VM_MB = 1_024;
 
 type Run = VerdictDocument & { readonly seconds: number };
 
@@ -18,6 +20,8 @@ const downtime = ({ recovery }: Run): number => recovery[0]?.measuredMs ?? Numbe
 const latency = ({ recovery }: Run): number =>
   recovery[0]?.writeLatencyMs?.before.p50 ?? Number.NaN;
 const duration = ({ seconds }: Run): number => seconds;
+const ratio = (runs: readonly Run[], base: readonly Run[], read: typeof downtime): number =>
+  median(runs.map(read)) / median(base.map(read));
 
 async function timed<Result>(
   bench: Bench,
@@ -42,12 +46,10 @@ export async function application(bench: Bench): Promise<readonly Row[]> {
     database.push(await timed(bench, `${line}#db`));
     whole.push(await timed(bench, line));
   }
-  const ratio = (runs: readonly Run[], base: readonly Run[], read: typeof downtime): number =>
-    median(runs.map(read)) / median(base.map(read));
   const failed = [...database, ...whole].filter(({ verdict }) => verdict !== "pass");
   return [
-    ...figuresOf("Only `#db`", database),
-    ...figuresOf("Whole stack", whole),
+    ...figuresOf("Level 2, only `#db`", database),
+    ...figuresOf("Level 2, whole stack", whole),
     atMost("Downtime of the whole stack over that of `#db`", ratio(whole, database, downtime), 1.6),
     atMost("Against the release: downtime of `#db`", ratio(database, released, downtime), 1.15),
     atMost("Against the release: write p50 of `#db`", ratio(database, released, latency), 1.15),
@@ -59,13 +61,55 @@ export async function application(bench: Bench): Promise<readonly Row[]> {
     ),
     atMost("Peak memory of a host's process, MB", stopWatch(), 250),
     atMost("Runs that did not pass", failed.length, 0),
+    ...(await level3Rows(bench, database, whole)),
     ...(await limitsRows(bench, releasedBin)),
   ];
 }
 
+async function level3Rows(
+  bench: Bench,
+  database: readonly Run[],
+  whole: readonly Run[],
+): Promise<readonly Row[]> {
+  const stopHostWatch = await watchHostMemory();
+  const stopQemuWatch = await watchHostMemory("/opt/faultline-vm/emulator");
+  const rows: Row[] = [];
+  for (const [name, suffix, mirrored] of [
+    ["only `#db`", "#db", database],
+    ["whole stack", "", whole],
+  ] as const) {
+    const runs: Run[] = [];
+    for (let seed = 1; seed <= LEVEL_3_RUNS; seed += 1) {
+      const run = await timed<VerdictDocument>(
+        bench,
+        `run level3/kill-active --seed ${seed} ${WHOLE}${suffix}`,
+      );
+      bench.say(
+        `application: ${run.verdict}, down for ${downtime(run)} ms, in ${run.seconds.toFixed(0)} s`,
+      );
+      runs.push(run);
+    }
+    const label = `Level 3, ${name}`;
+    rows.push(
+      ...figuresOf(label, runs),
+      atMost(
+        `${label}: runs that did not pass`,
+        runs.filter(({ verdict }) => verdict !== "pass").length,
+        0,
+      ),
+      atMost(`${label}: downtime over that of Level 2`, ratio(runs, mirrored, downtime), 0.5),
+      atMost(`${label}: time of a run over that of Level 2`, ratio(runs, mirrored, duration), 2.5),
+    );
+  }
+  const peakMB = stopHostWatch() + stopQemuWatch();
+  return [
+    ...rows,
+    atMost("Level 3: peak memory of a host and its QEMU, MB", peakMB, 2 * VM_MB + 250),
+  ];
+}
+
 function figuresOf(name: string, runs: readonly Run[]): readonly Row[] {
-  const failedRequests = ({ recovery }: Run): number =>
-    (recovery[0]?.replies ?? []).reduce((sum, { count }) => sum + count, 0);
+  const failedRequests = ({ operations }: Run): number => operations.fail + operations.info;
   const figures = [
     ["downtime, ms", downtime, 0],
     ["failed requests", failedRequests, 0],

@@ -1,7 +1,8 @@
 /** Measures one VM image at Level 3 with two sizes of memory, against the same image at Level 2. */
-import { join } from "node:path";
-import type { Cluster } from "../../../chaos/index.ts";
+import { dirname, join } from "node:path";
+import type { Cluster, startCluster } from "../../../chaos/index.ts";
 import { summarize } from "../../../harness/check/stats.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { longestOf } from "../../../reports/model/figures.ts";
 import {
   activeOf,
@@ -13,6 +14,7 @@ import {
 } from "../../support/vm-cluster.ts";
 import { buildRedisImage } from "../../support/vm-image.ts";
 import type { Bench } from "./bench.ts";
+import { releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
@@ -95,6 +97,38 @@ export function ratioRow(what: string, ms: number, againstMs: number, limit?: nu
   );
 }
 
+/** Three VMs take turns. Two of them have this build, and their ratio is the noise. */
+async function releaseRows(bench: Bench, image: string): Promise<readonly Row[]> {
+  const released = await releasedRoot(bench.say, "bbc9cac5");
+  const sides: { readonly cluster: Cluster; readonly timesMs: number[] }[] = [];
+  try {
+    for (const root of [packageRoot(), packageRoot(), released]) {
+      const api = (await import(join(root, "dist/bin/harness/api.js"))) as {
+        startCluster: typeof startCluster;
+      };
+      const cluster = await api.startCluster({
+        guest: image,
+        level: 3,
+        options: REDIS_VM,
+        out: dirname(image),
+      });
+      sides.push({ cluster, timesMs: [] });
+      await timeWrites(cluster);
+    }
+    for (const { cluster, timesMs } of [...sides, ...sides.toReversed()])
+      timesMs.push(...(await timeWrites(cluster)));
+  } finally {
+    for (const { cluster } of sides) await cluster.close();
+  }
+  const [own = 0, twin = 0, before = 0] = sides.map(
+    ({ timesMs }) => summarize(timesMs).p50 ?? Number.NaN,
+  );
+  return [
+    ratioRow("Against the release: write p50 at Level 3", own, before, 0.7),
+    ratioRow("Against the release: the control, with two equal builds", own, twin),
+  ];
+}
+
 export function checkpoints(bench: Bench): Promise<readonly Row[]> {
   return withRecords(async (folder) => {
     const image = join(folder, "redis.qcow2");
@@ -130,6 +164,7 @@ export function checkpoints(bench: Bench): Promise<readonly Row[]> {
       ),
       fact("Mean size of a checkpoint", `${(median(small, "bytes") / 1_000).toFixed(0)} kB`),
       await memoryRow(image),
+      ...(await releaseRows(bench, image)),
       fact("Runs that passed", `${passed} of ${all.length}`, {
         target: "all",
         isMet: passed === all.length,

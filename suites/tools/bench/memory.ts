@@ -63,11 +63,11 @@ function slopeOf(samples: readonly number[]): number {
 }
 
 /** The returned function ends the watch, and gives the peak of any host in a container, in MB. */
-export async function watchHostMemory(): Promise<() => number> {
+export async function watchHostMemory(program = "/app/dist/bin/host.js"): Promise<() => number> {
   const { processesWith } = await import("../../support/native.ts");
   const peaks: number[] = [];
   const timer = setInterval(
-    () => peaks.push(...processesWith("/app/dist/bin/host.js").map(peakMbOf)),
+    () => peaks.push(...processesWith(program).map(peakMbOf)),
     1_000,
   ).unref();
   return () => {

@@ -77,7 +77,7 @@ await_health() {
   if [ -e "$data/layers/$name/healthy-$instance" ]; then
     check_timeout=$((check_timeout * slowdown))
     await "$name/open"
-    until sleep 1 && [ -e "$state/pid" ] && run_check; do :; done
+    until [ -e "$state/pid" ] && run_check; do sleep 1; done
     report "$name" healthy
   fi
   reach healthy checked

@@ -23,7 +23,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups --pdeathsig KILL -- \
   $vm/emulator/lib64/ld-linux-x86-64.so.2 --library-path $vm/emulator/lib/x86_64-linux-gnu \
   $vm/emulator/usr/bin/qemu-system-x86_64 -L $vm/emulator \
   -nodefaults -no-user-config -sandbox on -display none -serial stdio -no-reboot \
-  -machine pc,smm=off,i8042=off,vmport=off,hpet=off -accel tcg,tb-size=256 \
+  -machine q35,sata=off,smbus=off,smm=off,i8042=off,vmport=off,hpet=off -accel tcg,tb-size=256 \
   -kernel $vm/kernel -initrd $vm/initrd -append "$kernel" \
   -global virtio-pci.disable-modern=on -device virtio-serial-pci,max_ports=3 \
   -device virtserialport,nr=1,chardev=output -device virtserialport,nr=2,chardev=reports \

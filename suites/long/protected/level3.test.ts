@@ -1,0 +1,109 @@
+/** A live cluster at Level 3, seen by clients outside Docker that never connect again. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import t from "tap";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import {
+  copyOfGuestbook,
+  eventually,
+  guestbookClient,
+  lostOf,
+  type ProtectedStack,
+  withProtected,
+} from "../../support/protected-stack.ts";
+
+const options = { skip, timeout: 900_000 };
+t.setTimeout(options.timeout);
+
+const STACK = `services:
+  db:
+    image: postgres:18
+    command: postgres -c fsync=off
+    environment: { POSTGRES_PASSWORD: open-sesame }
+    volumes: [data:/var/lib/postgresql, ./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro]
+  cache:
+    image: redis:7.2-alpine
+    command: [redis-server, --save, "", --protected-mode, "no"]
+    ports: ["127.0.0.1:16379:6379"]
+volumes: { data: {} }
+`;
+
+function connectOnce(): Redis {
+  return new Redis({ port: 16_379, host: "127.0.0.1", retryStrategy: () => null }).on(
+    "error",
+    () => undefined,
+  );
+}
+
+async function askCache(command: string, ...words: string[]): Promise<unknown> {
+  const cache = connectOnce();
+  return cache.call(command, ...words).finally(() => cache.disconnect());
+}
+
+await t.test("a stack keeps its memory at Level 3, and its disk at either level", options, (t) => {
+  const folder = copyOfGuestbook(t);
+  writeFileSync(join(folder, "compose.yml"), STACK);
+  const use = async (stack: ProtectedStack): Promise<void> => {
+    await stack.up();
+    const database = await (await guestbookClient(stack)).connect();
+    const cache = connectOnce();
+    const rows = [await cache.incr("count")];
+    await database.query("BEGIN; INSERT INTO entries (id) VALUES (1)");
+    for (const fault of ["kill", "kill", "stop", "migrate"]) {
+      const active = await stack.redundant();
+      await (fault === "migrate"
+        ? stack.faultline(fault)
+        : stack.compose(`${fault} host-${active}`));
+      rows.push(await cache.incr("count"));
+      await database.query("INSERT INTO entries (id) VALUES ($1)", [rows.at(-1)]);
+      await stack.compose(`start host-${active}`);
+      await eventually(async () => (await stack.redundant()) !== active);
+      t.equal(rows.at(-1), rows.length, `both connections survive ${fault} of ${active}`);
+    }
+    await database.query("COMMIT");
+    database.release(true);
+    t.match(await stack.faultline("status"), "2 of 2 up");
+
+    for (const outside of ["mail.example", "192.0.2.1"])
+      await t.rejects(cache.call("MIGRATE", outside, 25, "count", 0, 3_600_000), /IOERR/, outside);
+    cache.disconnect();
+    await stack.compose("stop");
+    const logs = await stack.compose("logs host-a host-b");
+    t.match(logs, /"target":"mail.example".*"target":"192.0.2.1:25"/s, "both calls are noted");
+    t.equal(
+      logs.match(/db \| .*database system is shut down/g)?.length,
+      2,
+      "the set-up and the VM end cleanly",
+    );
+    await stack.compose("down");
+
+    stack.env["FAULTLINE_LEVEL"] = "2";
+    await stack.up();
+    t.equal(await lostOf(await guestbookClient(stack), rows), 0, "Level 2 has the transaction");
+    t.equal(await askCache("INCR", "count"), 1);
+    await stack.compose(`kill host-${await stack.redundant()}`);
+    t.equal(
+      await eventually(() => askCache("INCR", "count")),
+      1,
+      "at Level 2, Redis loses its write",
+    );
+    await stack.compose("down");
+
+    stack.env["FAULTLINE_LEVEL"] = "3";
+    await stack.up();
+    t.equal(await lostOf(await guestbookClient(stack), rows), 0, "and so has Level 3 again");
+    t.notMatch(await stack.faultline("status"), "memoryMB");
+    const fill =
+      "for key = 1, 999 do redis.call('SET', key, string.rep('x', 1024)) redis.call('SETRANGE', key, 1000000, 'x') end";
+    await t.rejects(askCache("EVAL", fill, "0"));
+    t.ok(
+      await eventually(async () =>
+        /guest-out-of-memory.*memoryMB/s.test(await stack.faultline("status")),
+      ),
+    );
+  };
+  const flags =
+    "--guest ./compose.yml --level 3 --option memoryMB=256 --option client=postgres://db";
+  return withProtected(t, folder, use, flags);
+});
