@@ -68,11 +68,8 @@ export async function protectCommand(
   requireFittingFlags(folder, flags);
   const { level, options } = machineOf(flags);
   const { option: placement } = withSiteFlags({ site: flags.site ?? [], option: {} });
-  const service = chooseMembers(
-    await readSource(resolve(shell.cwd, guest), shell.env, { isIsolated: false }),
-    {},
-    level,
-  );
+  const source = await readSource(resolve(shell.cwd, guest), shell.env, { isIsolated: false });
+  const service = chooseMembers(source, {}, level);
   refuseGuest(service, problemsOfMembers(service));
   const name = service.members.map((member) => member.name).join(", ");
   const site = siteOfApplication(service, placement);
