@@ -18,7 +18,10 @@ const MEASURED = /^(?!group )/;
 
 export const PUBLISHED: Readonly<Record<string, Selection>> = {
   headline: { rows: /^(Level|PostgreSQL)/, columns: HEADLINE_COLUMNS },
-  application: { rows: /^(Only|Whole)/, columns: ["Measurement", "Median (range)"] },
+  application: {
+    rows: /^Level.*(, ms|failed requests)$/,
+    columns: ["Measurement", "Median (range)"],
+  },
   kills: { rows: KILLS },
   "lockstep-kills": { rows: KILLS },
   lockstep: { rows: /^downtime, migration/ },
@@ -47,7 +50,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "mirror-volume": { rows: /^(Bulk write|Uncached read|Commit) of (?!.* against )/ },
   "recovery-site": { rows: MEASURED },
   "native-stalls": { rows: /longest stall/ },
-  checkpoints: { rows: /^(?!Runs)/ },
+  checkpoints: { rows: /^(?!Runs|Against the release)/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
   live: { rows: /by round/ },
 };

@@ -13,7 +13,7 @@ import { code, table, withGenerated } from "./markdown.ts";
 /** Each page as it should be, by its path from the root of the repository. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
-    "README.md": readmeFigures(),
+    "README.md": `${readmeFigures()}\n\n${guestBookFigures()}`,
     "docs/reference/guests.md": guestTable(),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
@@ -43,4 +43,17 @@ function readmeFigures(): string {
     .filter((line) => line.startsWith("|"))
     .map((row) => row.replaceAll(/ \(p95 .*?\)/g, ""))
     .join("\n");
+}
+
+/** The measurements have one row for each level, guest and figure. */
+function guestBookFigures(): string {
+  const medians = new Map<string, string[]>();
+  for (const [, name = "", median = ""] of readSection("application").matchAll(
+    /^\| (.*?): .*? \| ([\d.]+)/gm,
+  ))
+    medians.set(name, [...(medians.get(name) ?? []), median]);
+  return table(
+    ["The guest book", "Downtime after a crash, ms", "Failed requests", "Write p50, ms"],
+    [...medians].map(([name, figures]) => [name.replace("3,", "3 (emulated),"), ...figures]),
+  );
 }
