@@ -41,6 +41,7 @@ export class ComposeBoot {
         this.#runNatively(volume, { labelled, isBlank }, resolve);
     });
     this.#members = new Members(this.#report);
+    this.#supervisor.takeOutput("faultline: the members are set up, and now start in the VM");
   }
 
   /** Takes a report from the VM. */

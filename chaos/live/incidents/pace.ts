@@ -16,6 +16,8 @@ export const QUICK_FOR_MS = 1_000;
 export const BACK_OFF = 0.02;
 /** Of the application's writes, which stay in the user's data. */
 export const WRITE_PACE = { quickMs: 100, slowMs: 1_000 } as const;
+/** An emulated application would not work off the writes of an outage at that pace. */
+export const EMULATED_WRITE_PACE = { ...WRITE_PACE, quickMs: 500 } as const;
 
 /** By what a ping costs the guest. */
 const PERIODS = {

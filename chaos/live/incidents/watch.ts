@@ -24,7 +24,7 @@ import type { ApplicationStatus, ClusterStatus, VmStatus } from "../control/cont
 import { causesOf, frozenIn, reportFreezes, reportUnreachable } from "./causes.ts";
 import { DiskStalls } from "./disk-stalls.ts";
 import { type Gap, SILENT_US } from "./gaps.ts";
-import { paceOf, WRITE_PACE } from "./pace.ts";
+import { EMULATED_WRITE_PACE, paceOf, WRITE_PACE } from "./pace.ts";
 import { PingProbe } from "./ping-probe.ts";
 import { IncidentStore } from "./store.ts";
 import { type Cause, IncidentTracker, type TrackerOptions } from "./tracker.ts";
@@ -232,7 +232,7 @@ export class IncidentWatch {
     if (session === undefined) return;
     const probe = new WriteProbe({
       session,
-      pace: WRITE_PACE,
+      pace: this.#ping?.isEmulated === true ? EMULATED_WRITE_PACE : WRITE_PACE,
       onSent: () => {
         const end = this.#trackers.get(this.#firstVm)?.writeLog.sent(this.#now());
         return (kind) => end?.(this.#now(), kind);

@@ -45,6 +45,7 @@ import {
 } from "../../../harness/systems/compose-guest/read/members.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { notesOnVmOptions } from "../../../harness/systems/vm/guests/service/in-vm.ts";
 import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
 import { Application } from "./application.ts";
 import { startContainers } from "./cluster-containers.ts";
@@ -104,7 +105,11 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
   const guest = startsApplication ? chosen : { ...chosen, outside: [] };
   const { client = "" } = spec.options ?? {};
   const ports = planPorts(guest, String(client), originsOf(context.workload));
-  for (const note of [...notesOnOverlaps(guest), ...notesOnUnusedSettings(guest)])
+  for (const note of [
+    ...notesOnOverlaps(guest),
+    ...notesOnUnusedSettings(guest),
+    ...notesOnVmOptions(spec),
+  ])
     context.onProgress(note);
   if (startsApplication) {
     const around = { services, site: applicationSiteOf(spec) };

@@ -265,7 +265,7 @@ export function emulatorIn({
   if (isEmulated !== true || hasApplication !== true) return undefined;
   const isUnsteady = eventsNamed(events, "converged").some((event) => event.isUnsteady === true);
   return {
-    ...emulatorTimeIn(lines, events),
+    ...emulatorTimeIn(lines, events, 2_000 * plan.topology.linkDelayMs),
     excuse: "starved",
     why: "the requests waited for the emulated VM, which says nothing about a real server",
     explains: ["time", ...(isUnsteady ? (["outcome"] as const) : [])],

@@ -63,7 +63,15 @@ function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0)
 
 await t.test("only a wait for the VM makes a failed request unknown", async (t) => {
   const later: Request = [20_000, 20_050];
-  t.equal(verdictOf(1_200, [[1_000, 6_000], later]), "pass");
+  const held: Request = [1_000, 6_000];
+  t.equal(verdictOf(1_200, [held, later]), "pass");
+  t.equal(verdictOf(1_200, [held, [3_000, 3_010, "503"], later]), "unknown", "shed load");
+  t.equal(verdictOf(1_200, [held, [3_000, 3_010, "500"], later]), "fail", "an error beside a wait");
+  t.equal(
+    verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"], [3_000, 3_040], later]),
+    "fail",
+    "a dropped request",
+  );
   t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"], later]), "unknown", "the client gave up");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later]), "unknown", "the application gave up");
   t.equal(verdictOf(9_000, [[1_000, 6_000, "TIMEOUT"], later]), "fail", "the hosts were late");
@@ -71,4 +79,19 @@ await t.test("only a wait for the VM makes a failed request unknown", async (t) 
   t.equal(verdictOf(1_200, [[1_000, 6_000, "ECONNRESET"], later]), "fail", "a reset");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later], 1), "fail", "a reset behind it");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]]), "fail", "it never replied again");
+});
+
+await t.test("the wait for a lost or distant standby is not the emulator's", async (t) => {
+  const events = [
+    event(0, "harness", "guest", { isCheckpointed: true }),
+    ...serves(0, "a"),
+    event(1_000, "harness", "fault", { state: "injected", fault: "kill-host", target: "b", atInjectUs: 1e6 }),
+    event(1_700, "host a", "page", { right: "sole", gen: "g", n: 2 }),
+    event(9_000, "harness", "teardown"),
+  ];
+  const lines = [
+    { type: "invoke", op: 1, at: 1_100_000 },
+    { type: "ok", op: 1, at: 1_800_000 },
+  ] as HistoryLine[];
+  t.same(emulatorTimeIn(lines, events, 40_000).spans, [{ from: 1_700_000, to: 1_760_000 }]);
 });

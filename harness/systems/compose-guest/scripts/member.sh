@@ -77,7 +77,10 @@ await_health() {
   if [ -e "$data/layers/$name/healthy-$instance" ]; then
     check_timeout=$((check_timeout * slowdown))
     await "$name/open"
-    until [ -e "$state/pid" ] && run_check; do sleep 1; done
+    until [ -e "$state/pid" ] && run_check; do
+      [ ! -s "$state/check" ] || say "$name" "not healthy yet: $(tail -n 1 "$state/check")"
+      sleep 1
+    done
     report "$name" healthy
   fi
   reach healthy checked

@@ -2,10 +2,11 @@
 import * as v from "valibot";
 import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
 import type { NativeFile } from "../../../../../node/ports/process-file.ts";
+import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { wholeNumber } from "../../../../support/input/quantities.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
 import { SCRIPTS } from "../../../compose-guest/manifest/layout.ts";
-import type { Options } from "../../../compose-guest/read/members.ts";
+import { levelOf, type Options } from "../../../compose-guest/read/members.ts";
 import { MEMORY_MB_MAX } from "../image/checkpoints.ts";
 import type { HostedProgram } from "../native/contract.ts";
 
@@ -19,6 +20,14 @@ export const VM_OPTIONS = {
   memoryMB: v.optional(wholeNumber(MEMORY_MB_MIN, MEMORY_MB_MAX)),
   processor: v.optional(v.picklist(["x86-64-v2", "x86-64-v3"])),
 };
+
+/** They are not refused at another level, since one command may run both. */
+export function notesOnVmOptions(spec: ClusterSpec): readonly string[] {
+  const unused = levelOf(spec) === 3 ? [] : Object.keys(VM_OPTIONS);
+  return unused
+    .filter((name) => spec.options?.[name] !== undefined)
+    .map((name) => `The option ${name} applies only at Level 3.`);
+}
 
 export function inVm(
   program: HostedProgram,
