@@ -36,6 +36,13 @@ function connectOnce(): Redis {
   );
 }
 
+/** A login on a cold emulator takes seconds. */
+async function patientClient(stack: ProtectedStack) {
+  const pool = await guestbookClient(stack);
+  pool.options.connectionTimeoutMillis = 60_000;
+  return pool;
+}
+
 async function askCache(command: string, ...words: string[]): Promise<unknown> {
   const cache = connectOnce();
   return cache.call(command, ...words).finally(() => cache.disconnect());
@@ -46,14 +53,14 @@ await t.test("a stack keeps its memory at Level 3, and its disk at either level"
   writeFileSync(join(folder, "compose.yml"), STACK);
   const use = async (stack: ProtectedStack): Promise<void> => {
     await stack.up();
-    const database = await (await guestbookClient(stack)).connect();
+    const database = await (await patientClient(stack)).connect();
     const cache = connectOnce();
     const rows = [await cache.incr("count")];
     await database.query("BEGIN; INSERT INTO entries (id) VALUES (1)");
     for (const fault of ["kill", "kill", "stop", "migrate"]) {
       const active = await stack.redundant();
       await (fault === "migrate"
-        ? stack.faultline(fault)
+        ? stack.faultline("migrate vm1")
         : stack.compose(`${fault} host-${active}`));
       rows.push(await cache.incr("count"));
       await database.query("INSERT INTO entries (id) VALUES ($1)", [rows.at(-1)]);
@@ -80,7 +87,7 @@ await t.test("a stack keeps its memory at Level 3, and its disk at either level"
 
     stack.env["FAULTLINE_LEVEL"] = "2";
     await stack.up();
-    t.equal(await lostOf(await guestbookClient(stack), rows), 0, "Level 2 has the transaction");
+    t.equal(await lostOf(await patientClient(stack), rows), 0, "Level 2 has the transaction");
     t.equal(await askCache("INCR", "count"), 1);
     await stack.compose(`kill host-${await stack.redundant()}`);
     t.equal(
@@ -92,7 +99,7 @@ await t.test("a stack keeps its memory at Level 3, and its disk at either level"
 
     stack.env["FAULTLINE_LEVEL"] = "3";
     await stack.up();
-    t.equal(await lostOf(await guestbookClient(stack), rows), 0, "and so has Level 3 again");
+    t.equal(await lostOf(await patientClient(stack), rows), 0, "and so has Level 3 again");
     t.notMatch(await stack.faultline("status"), "memoryMB");
     const fill =
       "for key = 1, 999 do redis.call('SET', key, string.rep('x', 1024)) redis.call('SETRANGE', key, 1000000, 'x') end";
