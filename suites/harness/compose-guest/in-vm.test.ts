@@ -85,7 +85,12 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
   const events = [
     event(0, "harness", "guest", { isCheckpointed: true }),
     ...serves(0, "a"),
-    event(1_000, "harness", "fault", { state: "injected", fault: "kill-host", target: "b", atInjectUs: 1e6 }),
+    event(1_000, "harness", "fault", {
+      state: "injected",
+      fault: "kill-host",
+      target: "b",
+      atInjectUs: 1e6,
+    }),
     event(1_700, "host a", "page", { right: "sole", gen: "g", n: 2 }),
     event(9_000, "harness", "teardown"),
   ];

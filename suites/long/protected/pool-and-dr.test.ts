@@ -26,7 +26,10 @@ for (const [fsync, verdict] of [
 
 await t.test("the recovery site loses only the writes of its lag", { ...options }, async (t) => {
   const cwd = copyOfGuestbook(t);
-  const { status, out, err } = await inProject(cwd, `run dr/site-loss ${STACK} --rate 20 --vary dr=600ms --runs 1`);
+  const { status, out, err } = await inProject(
+    cwd,
+    `run dr/site-loss ${STACK} --rate 20 --vary dr=600ms --runs 1`,
+  );
   t.comment(out, err);
   const { dr, lost } = latestVerdict(cwd);
   t.equal(status, 0, "exit status");
