@@ -1,5 +1,6 @@
 /** The members of a compose guest in a live cluster, as its active host reports them. */
 
+import { type DrStatus, RECOVERY_HOST, RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import { type EventSource, eventFold } from "../../harness/record/event-fold.ts";
 import { isEvent } from "../../harness/record/events.ts";
 import type { Fact } from "../../reports/model/fact.ts";
@@ -34,12 +35,17 @@ const membersByHost = eventFold(
   },
 );
 
-export function withMembers(vm: VmStatus, rig: EventSource): VmStatus {
+export function withMembers(
+  vm: VmStatus,
+  rig: EventSource,
+  dr?: Pick<DrStatus, "active">,
+): VmStatus {
   const hosts = membersByHost(rig);
   const latest = [...hosts.values()].at(-1);
   if (latest === undefined || latest.size === 0) return vm;
-  const running =
-    vm.active === null ? undefined : (hosts.get(IN_VM) ?? hosts.get(`host ${vm.active}`));
+  const active = dr === undefined ? vm.active : (dr.active?.host ?? null);
+  const source = active === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${active}`;
+  const running = active === null ? undefined : (hosts.get(IN_VM) ?? hosts.get(source));
   const stopped = [...latest.keys()].map((name): MemberStatus => ({ name, state: "stopped" }));
   return { ...vm, members: running === undefined ? stopped : [...running.values()] };
 }

@@ -23,7 +23,7 @@ export function statusOf(context: LiveContext): ClusterStatus {
   const { incidents, rig } = context;
   const vms = (reported.vms ?? [])
     .map((vm) => withReplies(vm, incidents.silentSites(vm.vm), incidents.whyUnchecked(vm.vm)))
-    .map((vm) => withMembers(vm, rig));
+    .map((vm) => withMembers(vm, rig, reported.dr));
   const application = incidents.application();
   const status = { ...reported, vms, ...(application && { application }) };
   const alerts = alertsOf(status, context);

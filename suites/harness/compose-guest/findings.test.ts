@@ -6,6 +6,7 @@ import { checkMembers } from "../../../harness/check/native/members.ts";
 import { describeUnflushed } from "../../../harness/check/native/unflushed.ts";
 import { memberStagesOf } from "../../../harness/check/recovery/member-stages.ts";
 import { NO_STAGES } from "../../../harness/check/recovery/stages.ts";
+import { RECOVERY_SOURCE } from "../../../harness/record/dr.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { stagesOf } from "../../../reports/model/stages.ts";
 
@@ -103,4 +104,13 @@ await t.test("a loss names only the volumes that were seen without a flush", asy
     /^No volume was seen.*outside the volumes of app had none/,
   ]);
   t.same(describeUnflushed(events, [write(400, "kept")]), []);
+});
+
+await t.test("status follows the members to the recovery site", async (t) => {
+  const events = [...BOOT, change(9_000, "db", "healthy", { source: RECOVERY_SOURCE })];
+  const vm = { active: null } as Parameters<typeof withMembers>[0];
+  const rig = { events: () => events };
+  const active = { site: "recovery", host: "dr" } as const;
+  t.same(withMembers(vm, rig, { active }).members, [{ name: "db", state: "healthy" }]);
+  t.same(withMembers(vm, rig, { active: null }).members, [{ name: "db", state: "stopped" }]);
 });

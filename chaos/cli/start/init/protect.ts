@@ -106,7 +106,7 @@ export async function protectCommand(
     relative(shell.cwd, file),
   );
   const notes = [
-    `${name} will run at Level ${level}, with all files on the mirror, except on a tmpfs. TCP ports: ${outline.ports.join(", ")}. Client: ${outline.client}.`,
+    `${name} will run at Level ${level}, with all files on ${level === 1 ? "shared storage" : "the mirror"}, except on a tmpfs. TCP ports: ${outline.ports.join(", ")}. Client: ${outline.client}.`,
     noteOnSite(service.members.length === 1 ? name : "the guest", site, servicesBeside(service)),
     ...(requests === undefined ? [] : notesOnRequests(requests)),
     ...notesOn(service),
@@ -222,6 +222,9 @@ export function notesOn(guest: ComposeGuest): readonly string[] {
     "Level 3 runs the members in an emulated VM, which is many times slower than a server. They cannot call anything outside it, and see your bound files as they were at `up`.";
   return [
     ...(guest.level === 3 ? [inVm] : []),
+    ...(guest.level === 1
+      ? ["A pool does not start beside the disks of a pair. Dump their data, and run `down -v`."]
+      : []),
     "The protected copy starts empty, or with what an earlier cluster has stored. Your own volumes are left as they are. docs/reference/protected-service.md shows how to load a dump, and how to go back.",
     "host-a and host-b get SYS_ADMIN, NET_ADMIN, SYS_PTRACE, FUSE and loop devices, without AppArmor. That amounts to root on the Docker engine's machine, so use only images that you trust. No other container gains a privilege.",
     "The cluster also publishes the client's port on 127.0.0.1, at ports 6380 and 6381 by default.",
