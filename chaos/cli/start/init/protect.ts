@@ -58,6 +58,12 @@ export interface ProtectFlags {
   readonly site?: readonly string[] | undefined;
 }
 
+/** `up --wait` returns while an application without a health check is still starting. */
+const AWAIT_FIRST_WRITE = [
+  "  until docker compose exec -T controller faultline status |",
+  "    grep 'application serving'; do sleep 2; done",
+];
+
 /** @throws UsageError; HarnessError BAD_SCENARIO or NO_DOCKER, before anything is written */
 export async function protectCommand(
   folder: string,
@@ -120,7 +126,8 @@ export async function protectCommand(
     "Then try:",
     `  export COMPOSE_FILE=${quoted(files.join(delimiter))}`,
     "  docker compose up -d --wait",
-    "  sleep 5 && docker compose kill host-a",
+    ...(requests === undefined ? ["  sleep 5"] : AWAIT_FIRST_WRITE),
+    "  docker compose kill host-a",
     "  sleep 10 && docker compose exec controller faultline status",
     ...starter.commands.map((line) => `  ${line}`),
   ];
