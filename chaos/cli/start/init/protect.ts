@@ -99,10 +99,8 @@ export async function protectCommand(
     ...choices,
   ];
   const command = escapeControls(words.map(quoted).join(" "));
-  const body = await overlayOf(
-    { guest: service, ports, site, requests, options, command },
-    shell.env,
-  );
+  const request = { guest: service, ports, site, requests, options, command };
+  const body = await overlayOf(request, shell.env);
   const state = write(
     path,
     `${TITLE} ${name}.\n# Do not edit it. To write it again: ${command}\n${body}`,

@@ -35,4 +35,12 @@ mkfifo $run/end
   # Docker may kill the host before every member has stopped.
   while sleep 1; do sync; done
 } &
+# Before its own OOM kill, the kernel would evict and read the same programs for many minutes. So this
+# asks for the kill once a twentieth of the memory is left. The pipe is a timer that needs no process.
+mkfifo /tmp/timer
+# shellcheck disable=SC3045
+until read -r -t 2 _; do
+  { read -r _ total _ && read -r _ && read -r _ available _; } </proc/meminfo
+  [ $((20 * available)) -gt "$total" ] || echo f >/proc/sysrq-trigger
+done <>/tmp/timer &
 FAULTLINE_BOOT=vm unshare -pf --mount-proc busybox sh /scripts/supervisor.sh /volume/data -
