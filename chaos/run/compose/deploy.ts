@@ -203,7 +203,7 @@ async function startWithApplication(
   context: ProjectContext,
 ): Promise<Deployed> {
   const { onProgress, signal, workload } = context;
-  const { startMs, copyMB: limitMB } = limitsOfApplication(spec.options);
+  const { startMs, copyMB: limitMB } = limitsOfApplication(spec.options, guest.level === 3);
   const stack = project.deployment;
   const site = applicationSiteOf(spec);
   const fileWith = (copies: Parameters<typeof copyFolders>[0]): string =>

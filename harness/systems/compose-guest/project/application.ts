@@ -41,12 +41,16 @@ export const APPLICATION_OPTIONS = {
 const ALL = "all";
 const SITE_EXAMPLE = `Example: --site b=${ALL}`;
 
-export function limitsOfApplication(options: Options = {}): {
+/** @param isEmulated each statement of a migration then waits for a checkpoint */
+export function limitsOfApplication(
+  options: Options = {},
+  isEmulated = false,
+): {
   readonly startMs: number;
   readonly copyMB: number;
 } {
   return {
-    startMs: Number(options["startMs"] ?? 120_000),
+    startMs: Number(options["startMs"] ?? (isEmulated ? 600_000 : 120_000)),
     copyMB: Number(options["copyMB"] ?? 1_024),
   };
 }

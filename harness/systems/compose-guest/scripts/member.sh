@@ -36,7 +36,8 @@ pause_before_check() {
 run_check() {
   local process fields
   : >"$state/check.pid"
-  { timeout -s KILL "$check_timeout" $crun exec --pid-file "$state/check.pid" \
+  # shellcheck disable=SC2086 # crun has its flags.
+  { timeout -s KILL "$((check_timeout * slowdown))" $crun exec --pid-file "$state/check.pid" \
     --process "$own/check.json" "$name" >"$state/check" 2>&1; } 2>/dev/null && return
   read -r process <"$state/check.pid"
   read -r fields 2>/dev/null <"/proc/${process:-none}/stat" || return
@@ -75,7 +76,6 @@ watch_health() {
 # So it runs until its first success, if it had one in the set-up.
 await_health() {
   if [ -e "$data/layers/$name/healthy-$instance" ]; then
-    check_timeout=$((check_timeout * slowdown))
     await "$name/open"
     until [ -e "$state/pid" ] && run_check; do
       [ ! -s "$state/check" ] || say "$name" "not healthy yet: $(tail -n 1 "$state/check")"

@@ -11,6 +11,7 @@ mount -t tmpfs tmpfs /dev/shm
 # A virtio port takes a line at a time, and the serial console a byte.
 until [ -e /dev/vport0p2 ]; do usleep 10000; done
 exec >/dev/vport0p1 2>&1 4<>/dev/vport0p2
+status=0
 trap 'status=$?; sync; echo "exit $status" >&4; sleep 0.2; reboot -f' EXIT
 
 mount -t ext4 -o noatime,noinit_itable /dev/vda /volume
