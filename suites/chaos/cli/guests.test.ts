@@ -19,7 +19,7 @@ await t.test("the example guest survives a failover, and replay needs it too", a
   t.ok(source.split("\n").length < 100);
   const dir = t.testdir({ "mine.wasm": readFileSync("node/guests/example.wasm") });
   const line = "run level2/kill-active --bed sim --seed 1 --workload probe --guest ./mine.wasm";
-  t.match(await faultline(dir, line), { status: 0, out: /--guest/ });
+  t.match(await faultline(dir, `${line} --verbose`), { status: 0, out: /--guest/ });
   t.match(await faultline(dir, "replay .faultline/runs/latest --guest sqlite"), {
     status: 4,
     err: /the run had the guest .*mine.wasm/,

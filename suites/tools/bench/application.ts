@@ -11,7 +11,6 @@ import { atMost, fact, type Row } from "./row.ts";
 const EXAMPLE = "./docs/examples/guestbook";
 const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;
 const LIMITS = `limits --distance 150mi --objective requestp95<300ms ${WHOLE}#db`;
-const LEVEL_3_RUNS = 10;
 const VM_MB = 1_024;
 
 type Run = VerdictDocument & { readonly seconds: number };
@@ -79,7 +78,7 @@ async function level3Rows(
     ["whole stack", "", whole],
   ] as const) {
     const runs: Run[] = [];
-    for (let seed = 1; seed <= LEVEL_3_RUNS; seed += 1) {
+    for (let seed = 1; seed <= bench.count(3, 10); seed += 1) {
       const run = await timed<VerdictDocument>(
         bench,
         `run level3/kill-active --seed ${seed} ${WHOLE}${suffix}`,
