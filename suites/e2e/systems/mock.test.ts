@@ -83,7 +83,7 @@ await Promise.all([
     for (const text of [
       "no other node took over",
       "Search the logs",
-      "&lt;b&gt;a&lt;/b&gt; listens",
+      "&#60;b&#62;a&#60;/b&#62; listens",
       "node c",
     ])
       t.ok(page.includes(text), text);
