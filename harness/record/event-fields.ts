@@ -152,6 +152,7 @@ interface HarnessEvents {
   application: { services: readonly string[]; site: "a" | "b" | null };
   /** A checkpointed VM has called this name or address outside itself, and was refused. */
   "guest-outgoing": { target: string };
+  "guest-load": { isBusy: boolean };
   /**
    * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
    * `status` is that of its exit.

@@ -50,6 +50,7 @@ export class ComposeBoot {
     if (kind === "mounted" && this.#supervisor.phase === "booting")
       this.#supervisor.enter("starting");
     if (kind === "exit") this.#exitStatus = status;
+    if (kind === "load") this.#report("guest-load", { isBusy: status === "busy" });
     this.isReady ||= kind === "ready";
     this.#members.take(line);
   }

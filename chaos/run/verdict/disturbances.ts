@@ -271,6 +271,8 @@ export function emulatorIn({
     explains: ["time", ...(isUnsteady ? (["outcome"] as const) : [])],
     only: [
       "maxDowntimeMs",
+      "recovery",
+      "reads",
       "minAvailability",
       "maxWriteLatencyMs",
       isUnsteady ? "convergence" : "expectations",

@@ -2,6 +2,7 @@
  * Finds the time that requests spent waiting for an emulated VM, while its hosts had done their part.
  * A real server would have taken a fraction of it, so it must not decide a verdict.
  */
+import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT, type RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../events.ts";
 import { phaseStart } from "../operations.ts";
@@ -11,7 +12,7 @@ import { outside } from "../recovery/pauses.ts";
 import { guestSpansIn } from "./guest-time.ts";
 
 export interface EmulatorTime {
-  /** They end at the last success, since a guest that never replies again is not merely slow. */
+  /** They end once the VM idles after its last success, since it then hangs and is not merely slow. */
   readonly spans: readonly Gap[];
   /** The operations that failed because the VM had fallen behind. */
   readonly failures: number;
@@ -35,7 +36,9 @@ export function emulatorTimeIn(
 ): EmulatorTime {
   const waits = waitsIn(lines);
   const served = waits.filter(({ error }) => error === undefined);
-  const lastSuccessAt = served.at(-1)?.to ?? 0;
+  const load = eventsNamed(events, "guest-load").at(-1);
+  const idleSince = load?.isBusy === true ? Number.POSITIVE_INFINITY : (load?.at ?? 0);
+  const workedUntil = Math.max(served.at(-1)?.to ?? 0, idleSince);
   const failovers = failoversIn(events);
   const ofGuest = guestSpansIn(events, { hasApplication: true }).flatMap((span) =>
     outside(span, failovers),
@@ -44,7 +47,7 @@ export function emulatorTimeIn(
     ofGuest
       .map(({ from, to }) => ({
         from: Math.max(from, wait.from),
-        to: Math.min(to, wait.to, lastSuccessAt),
+        to: Math.min(to, wait.to, workedUntil),
       }))
       .filter(({ from, to }) => to > from);
   const calm = { from: phaseStart(lines, "calm") ?? 0, to: phaseStart(lines, "fault") ?? 0 };

@@ -32,12 +32,13 @@ const serves = (ms: number, host: string) => [
 type Request = readonly [sentMs: number, endedMs: number, error?: string];
 
 /** Host a dies at 1 s. A request of the baseline takes 50 ms. */
-function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0) {
+function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0, isBusy = false) {
   const events = [
     event(0, "harness", "guest", { isCheckpointed: true }),
     ...serves(0, "a"),
     event(1_000, "harness", "exit", { process: "a" }),
     ...serves(takeoverMs, "b"),
+    event(takeoverMs + 2_000, "host b", "guest-load", { isBusy }),
     event(60_000, "switch s1", "sessions-reset", { count: resets }),
   ];
   const all: Request[] = [[100, 150], ...requests];
@@ -79,6 +80,7 @@ await t.test("only a wait for the VM makes a failed request unknown", async (t) 
   t.equal(verdictOf(1_200, [[1_000, 6_000, "ECONNRESET"], later]), "fail", "a reset");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later], 1), "fail", "a reset behind it");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]]), "fail", "it never replied again");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]], 0, true), "unknown", "it stayed busy");
 });
 
 await t.test("the wait for a lost or distant standby is not the emulator's", async (t) => {

@@ -36,12 +36,29 @@ mkfifo $run/end
   # Docker may kill the host before every member has stopped.
   while sleep 1; do sync; done
 } &
+
 # Before its own OOM kill, the kernel would evict and read the same programs for many minutes. So this
-# asks for the kill once a twentieth of the memory is left. The pipe is a timer that needs no process.
+# asks for the kill once a twentieth of the memory is left.
+watch_memory() {
+  { read -r _ total _ && read -r _ && read -r _ available _; } </proc/meminfo
+  [ $((20 * available)) -gt "$total" ] || echo f >/proc/sysrq-trigger
+}
+
+# Tells a VM that is overloaded from one that hangs. It is busy if it idled for under half a period.
+watch_processor() {
+  local load=idle
+  read -r _ _ _ _ idle_ticks _ </proc/stat
+  [ $((idle_ticks - ${last_ticks:-0})) -ge 100 ] || load=busy
+  [ "$load" = "${last_load:-}" ] || echo "load $load" >&4
+  last_ticks=$idle_ticks
+  last_load=$load
+}
+
+# The pipe is a timer that needs no process. Its period has 200 ticks.
 mkfifo /tmp/timer
 # shellcheck disable=SC3045
 until read -r -t 2 _; do
-  { read -r _ total _ && read -r _ && read -r _ available _; } </proc/meminfo
-  [ $((20 * available)) -gt "$total" ] || echo f >/proc/sysrq-trigger
+  watch_memory
+  watch_processor
 done <>/tmp/timer &
 FAULTLINE_BOOT=vm unshare -pf --mount-proc busybox sh /scripts/supervisor.sh /volume/data -
