@@ -43,13 +43,24 @@ export async function readImage(
   attempt: Attempt,
   limits?: Limits,
 ): Promise<ImageConfig | null> {
-  const format = "{{json .Config}}";
-  const command = ["docker", "image", "inspect", "--format", format, "--", image] as const;
-  const { isOk, stdout } = await attempt(command, limits);
+  const { isOk, stdout } = await attempt(inspectCommand(image, "{{json .Config}}"), limits);
   if (!isOk) return null;
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), imageSchema), stdout);
   if (parsed.success) return parsed.output;
   const message = `Docker gives no settings for the image ${escapeControls(image)}`;
   const hint = "Upgrade Docker: early releases of version 29 do that for images that share layers.";
   throw new HarnessError("COMPOSE_FAILED", message, { hint });
+}
+
+export async function hasImage(image: string, attempt: Attempt): Promise<boolean> {
+  return (await attempt(inspectCommand(image, "{{.Id}}"))).isOk;
+}
+
+/** Such as `amd64`. Empty if the engine does not have the image. */
+export async function readArchitecture(image: string, attempt: Attempt): Promise<string> {
+  return (await attempt(inspectCommand(image, "{{.Architecture}}"))).stdout.trim();
+}
+
+function inspectCommand(image: string, format: string): readonly [string, ...string[]] {
+  return ["docker", "image", "inspect", "--format", format, "--", image];
 }

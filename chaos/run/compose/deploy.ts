@@ -16,6 +16,7 @@ import { askEngine } from "../../../harness/docker/engine.ts";
 import { findComposeProgram } from "../../../harness/docker/file/config.ts";
 import type { Env } from "../../../harness/docker/file/deployment.ts";
 import type { Stack } from "../../../harness/docker/file/stack.ts";
+import { hasImage } from "../../../harness/docker/image.ts";
 import { isolate } from "../../../harness/docker/isolation.ts";
 import { removeAbandoned } from "../../../harness/docker/leftovers.ts";
 import { type Origin, RunProject } from "../../../harness/docker/project.ts";
@@ -167,7 +168,7 @@ async function buildImage(
   { onProgress }: ProjectContext,
 ): Promise<void> {
   // Even a cached build asks the registry for the base image.
-  if ((await project.attempt(["docker", "image", "inspect", image])).isOk) return;
+  if (await hasImage(image, project.attempt)) return;
   onProgress("building the image (a minute or two the first time)");
   await project.compose(file, "build", CONTROLLER);
 }

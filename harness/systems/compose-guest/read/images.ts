@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { attemptWith, excerptOf, type Redact } from "../../../docker/command.ts";
 import type { CommandLine, Config, Env } from "../../../docker/file/deployment.ts";
-import { type ImageConfig, readImage } from "../../../docker/image.ts";
+import { type ImageConfig, readArchitecture, readImage } from "../../../docker/image.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { composeText, without } from "./compose-yaml.ts";
 
@@ -44,11 +44,11 @@ export async function fetchImage(
   const tag = isRetagged ? `localhost/faultline-member:${digest.slice(0, 12)}` : named;
   const attempt = attemptWith(env);
   const read = async (): Promise<Image | null> => {
-    const [found, { stdout }] = await Promise.all([
+    const [found, architecture] = await Promise.all([
       readImage(tag, attempt),
-      attempt(["docker", "image", "inspect", "--format", "{{.Architecture}}", "--", tag]),
+      readArchitecture(tag, attempt),
     ]);
-    return found && { tag, isBuilt, config: found, architecture: stdout.trim() };
+    return found && { tag, isBuilt, config: found, architecture };
   };
   const present = isBuilt ? null : await read();
   if (present !== null) return present;
