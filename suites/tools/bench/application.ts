@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { median } from "simple-statistics";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { renderReason } from "../../../reports/text/line.ts";
 import { runFaultline } from "../campaign/run-faultline.ts";
 import type { Bench } from "./bench.ts";
 import { watchHostMemory } from "./memory.ts";
@@ -12,6 +13,7 @@ const EXAMPLE = "./docs/examples/guestbook";
 const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;
 const LIMITS = `limits --distance 150mi --objective requestp95<300ms ${WHOLE}#db`;
 const VM_MB = 1_024;
+const PLAIN = { width: 100, colour: false, isTty: false };
 
 type Run = VerdictDocument & { readonly seconds: number };
 
@@ -39,7 +41,7 @@ export async function application(bench: Bench): Promise<readonly Row[]> {
   const database: Run[] = [];
   const whole: Run[] = [];
   const stopWatch = await watchHostMemory();
-  for (let seed = 1; seed <= bench.count(3, 9); seed += 1) {
+  for (let seed = 1; seed <= bench.count(3, 5); seed += 1) {
     const line = `run level2/kill-active --seed ${seed} ${WHOLE}`;
     released.push(await timed(bench, `${line}#db`, releasedBin));
     database.push(await timed(bench, `${line}#db`));
@@ -86,6 +88,7 @@ async function level3Rows(
       bench.say(
         `application: ${run.verdict}, down for ${downtime(run)} ms, in ${run.seconds.toFixed(0)} s`,
       );
+      if (run.verdict !== "pass") bench.say(renderReason(run, PLAIN));
       runs.push(run);
     }
     const label = `Level 3, ${name}`;
