@@ -67,6 +67,7 @@ export class OutsideClient {
   readonly #acknowledgedAt: number[] = [];
   /** Logins and acknowledgements. */
   readonly #repliedAt: number[] = [];
+  #connectedAt = 0;
   #connection: ReturnType<Connect> | undefined;
   #isStopped = false;
 
@@ -88,6 +89,15 @@ export class OutsideClient {
     return longestBetween(this.#repliedAt, time);
   }
 
+  /**
+   * When the guest had surely served again after this gap. On a connection that outlived the gap,
+   * the first reply may be an old one that a cut link has held, so it takes the second.
+   */
+  surelyServedAfter({ from, to }: Span): number {
+    if (this.#connectedAt > from) return to;
+    return this.#repliedAt.find((at) => at > to) ?? to;
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#connection?.close();
@@ -98,6 +108,7 @@ export class OutsideClient {
       const isNew = this.#connection === undefined;
       const connection = this.#connection ?? open();
       this.#connection = connection;
+      if (isNew) this.#connectedAt = performance.now();
       try {
         if (isNew) await connection.login?.then(() => this.#repliedAt.push(performance.now()));
         await connection.write();

@@ -119,7 +119,9 @@ async function compare(
     const stated = `${isBound ? "at least " : ""}${Math.round(downtimeOf(worst))} ± ${worst?.resolutionMs} ms`;
     const title = `site ${site}: the client waited ${lengthOf(gap)} ± ${ownMs} ms; reported ${stated}`;
     const excessMs = downtimeOf(worst) - lengthOf(gap);
-    t.ok((isBound ? excessMs : Math.abs(excessMs)) <= rangeMs, title, { incidents });
+    const unprovenMs = (clients[index]?.surelyServedAfter(gap) ?? gap.to) - gap.to;
+    const excessMaxMs = (worst?.resolutionMs ?? 0) + Math.max(ownMs, unprovenMs);
+    t.ok(excessMs <= excessMaxMs && (isBound || excessMs >= -rangeMs), title, { incidents });
     return rangeMs;
   });
   if (gaps.some((gap) => lengthOf(gap) < OUTAGE_MIN_MS)) {
