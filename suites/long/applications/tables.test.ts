@@ -93,8 +93,8 @@ await t.test("Gitea on the pair fails with fsync=off", { ...options }, (t) =>
   losesGiteasWrites(t, copyOf(t, "gitea")),
 );
 
-await t.test("Gitea passes with its database at Level 3", { ...options }, async (t) => {
-  const folder = copyOf(t, "gitea");
+await t.test("Miniflux passes with its database at Level 3", { ...options }, async (t) => {
+  const folder = copyOf(t, "miniflux");
   const line = "run level3/kill-active --guest ./compose.yml#db --workload ./requests.http";
   const { status, out, err } = await inProject(folder, line);
   t.comment(err, out);
