@@ -107,9 +107,9 @@ export const SETTINGS = {
     help: "operations a second, in an open loop",
     schema: quantity({
       read: readPerSecond,
-      min: 1,
+      min: 0.1,
       max: 10_000,
-      expected: "operations a second, from 1 to 10000",
+      expected: "operations a second, from 0.1 to 10000",
     }),
     load: "rate",
   },

@@ -11,8 +11,10 @@ import { isRateLimited } from "./rate-limit.ts";
  * At half its capacity, an application clears an outage's backlog in as long as the outage took.
  */
 const SPARE_FACTOR = 2;
-/** The lowest value of `--rate`. */
+/** A slower probe could miss a failover. */
 const RATE_MIN = 1;
+/** The lowest value of `--rate`. Under an emulator, a request of many statements takes seconds. */
+const EMULATED_RATE_MIN = 0.1;
 /** Above ten, rates are multiples of five, so that runs on one machine tend to agree. */
 const ROUNDED = { above: 10, to: 5 } as const;
 /** A trial lasts this long, and until each client has had two replies. */
@@ -71,19 +73,21 @@ export async function warmUp(clock: Clock, search: RateSearch): Promise<number> 
     flatTrials = throughput < GAIN_MIN * best ? flatTrials + 1 : 0;
     best = Math.max(best, throughput);
   }
-  return Math.min(rateMax, rateFor(await throughputOf(1, clock, search)));
+  return Math.min(rateMax, rateFor(await throughputOf(1, clock, search), true));
 }
 
 /** The rate for an application that serves at most `throughput` requests a second. */
-export function rateFor(throughput: number): number {
+export function rateFor(throughput: number, isEmulated = false): number {
   const rate = throughput / SPARE_FACTOR;
+  if (isEmulated && rate < RATE_MIN) return Math.max(EMULATED_RATE_MIN, Math.floor(10 * rate) / 10);
   const step = rate > ROUNDED.above ? ROUNDED.to : 1;
   return Math.max(RATE_MIN, step * Math.floor(rate / step));
 }
 
 /** For a probe whose rate has turned out to be too high. */
-export function slowerPeriodUs(periodUs: number): number {
-  return 1_000_000 / rateFor(Math.round(1_000_000 / periodUs));
+export function slowerPeriodUs(periodUs: number, isEmulated = false): number {
+  const tenths = Math.round(10_000_000 / periodUs);
+  return 1_000_000 / rateFor(tenths / 10, isEmulated);
 }
 
 /** Requests served a second. A client stops at its first failure, so none is flooded with errors. */

@@ -38,7 +38,7 @@ export async function choosePace(clock: Clock, setting: Setting): Promise<ProbeP
   const measure = warmsEmulator ? warmUp : chooseRate;
   const rate = await measure(clock, { session, rateMax, deadline, isClosed });
   session.close();
-  const periodUs = 1_000_000 / Math.max(1, Math.floor(rate / places.length));
+  const periodUs = 1_000_000 / Math.max(Math.min(1, rate), Math.floor(rate / places.length));
   const neededMs = (clock.now() - beganAt) / 1_000 + (timeoutBeyondWarmUpMs ?? 0);
   return {
     ...planned,

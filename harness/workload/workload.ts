@@ -180,7 +180,9 @@ export class RunningLoad implements Workload {
   }
 
   slowDown(): void {
-    for (const { probe } of this.#probing) probe.setPeriod(slowerPeriodUs(probe.status().periodUs));
+    const { warmsEmulator } = this.#options.spec;
+    for (const { probe } of this.#probing)
+      probe.setPeriod(slowerPeriodUs(probe.status().periodUs, warmsEmulator));
   }
 
   /**

@@ -125,7 +125,7 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["bank --guest sqlite --workload-option isolation=none", /isolation: must be/],
     ["list --workload-option a=b", /a: unknown field/],
     ["probe --value-bytes 200", /writes no values/],
-    ["list --rate 0", /from 1 to 10000/],
+    ["list --rate 0", /from 0.1 to 10000/],
     ["lst", /no workload "lst"/],
   ] as const) {
     const { status, err } = await commandHere(dir, ...RUN, "--workload", ...flags.split(" "));

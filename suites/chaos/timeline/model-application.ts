@@ -58,7 +58,7 @@ export interface Model {
   readonly contention?: number;
 }
 
-function virtualClock(): Clock {
+export function virtualClock(): Clock {
   /** The latest first. */
   const timers: { readonly at: Micros; readonly act: () => void }[] = [];
   let now = 0;

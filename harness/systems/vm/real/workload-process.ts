@@ -111,7 +111,10 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     slowDown() {
       const status = received.probeStatus;
       child.stdin.write("slow-down\n");
-      received.probeStatus = status && { ...status, periodUs: slowerPeriodUs(status.periodUs) };
+      received.probeStatus = status && {
+        ...status,
+        periodUs: slowerPeriodUs(status.periodUs, spec.warmsEmulator),
+      };
     },
     async stop() {
       child.kill();
