@@ -2,7 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { nameOf } from "../../harness/check/events.ts";
+import { guestHostOf } from "../../harness/check/native/guest-time.ts";
 import { digestOfLog } from "../../harness/check/quotes.ts";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
@@ -46,7 +46,7 @@ export class GuestLogs {
     const fresh = this.#rig.events().slice(this.#eventsSeen);
     this.#eventsSeen += fresh.length;
     for (const { source, what, state, role } of fresh) {
-      const host = nameOf(source, "host");
+      const host = guestHostOf(source);
       const serves =
         what === "vm" ? state === "announced" : what === "dr-role" && role === "active";
       if (host !== null && serves) this.#skipToEnd(host);

@@ -1,5 +1,9 @@
 /** Adds to a missed recovery what a native guest was doing when the wait ended. */
-import { type GuestState, guestStateAt } from "../../../harness/check/native/guest-time.ts";
+import {
+  type GuestState,
+  guestHostOf,
+  guestStateAt,
+} from "../../../harness/check/native/guest-time.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros } from "../../../harness/record/types.ts";
@@ -46,7 +50,7 @@ function quoteOf(
     return `, and logged ${counted(log.count ?? 1, "time")}: ${log.error}`;
   // Records of earlier releases have only this event.
   const progress = eventsNamed(events, "guest-progress").findLast(
-    ({ source, at }) => source === `host ${host}` && at >= since && at <= to,
+    ({ source, at }) => guestHostOf(source) === host && at >= since && at <= to,
   );
   const last = log?.last ?? progress?.line ?? "";
   return last === "" ? "" : `, and last logged: ${last}`;

@@ -2,6 +2,7 @@
  * Separates a native guest's share of an outage from the hosts'. The check `liveness` bounds the
  * hosts' share. The user bounds the guest's, with the deadline and the gates.
  */
+import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../record/dr.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../events.ts";
@@ -27,6 +28,11 @@ interface Clients {
   readonly switches?: readonly string[];
 }
 
+/** The host of an event's source, at either site. Null for any other process. */
+export function guestHostOf(source: string): string | null {
+  return source === RECOVERY_SOURCE ? RECOVERY_HOST : nameOf(source, "host");
+}
+
 class Guests {
   /** By host. */
   readonly states = new Map<string, GuestState>();
@@ -44,7 +50,7 @@ class Guests {
   }
 
   take(event: RunEvent): void {
-    const host = nameOf(event.source, "host");
+    const host = guestHostOf(event.source);
     const switchName = nameOf(event.source, "switch");
     if (event.what === "exit") this.#forget(String(event.process));
     if (host !== null) this.#takeOfHost(host, event);
