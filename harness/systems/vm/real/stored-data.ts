@@ -71,7 +71,7 @@ export function refuseOtherLevel(
   if (other === undefined) return;
   const level = other === STORAGE ? "1" : "2 or 3";
   throw new HarnessError("BAD_DISK", `${diskOf(other)} holds a VM at Level ${level}`, {
-    hint: "Nothing was changed. Start at that level, or choose another data folder. Only a WebAssembly guest can then change to or from Level 1 with its data.",
+    hint: "Nothing was changed. Start at that level, or choose another data folder. Only a WebAssembly guest can then change to or from Level 1 with its data. In Compose, `down -v` deletes the disks.",
   });
 }
 
@@ -87,7 +87,7 @@ export function refuseOtherDr(disks: readonly string[], hasDr: boolean): void {
   if (other === undefined) return;
   const how = hasDr ? "without" : "with";
   throw new HarnessError("BAD_DISK", `${other} was created ${how} a recovery site`, {
-    hint: `Nothing was changed. Start ${how} --dr, or use new disks.`,
+    hint: `Nothing was changed. Start ${how} --dr (in Compose, FAULTLINE_DR), or use new disks.`,
   });
 }
 
