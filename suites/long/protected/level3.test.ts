@@ -129,6 +129,6 @@ await t.test("a VM that runs out of memory says so", { ...options }, (t) => {
     t,
     folder,
     use,
-    "--guest ./compose.yml#cache --level 3 --option memoryMB=128",
+    "--guest ./compose.yml#cache --level 3 --option memoryMB=128 --option processor=x86-64-v3",
   );
 });

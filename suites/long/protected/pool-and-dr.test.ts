@@ -3,7 +3,15 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { copyOfGuestbook } from "../../support/protected-stack.ts";
+import {
+  copyOfGuestbook,
+  edit,
+  guestbookClient,
+  lostOf,
+  type ProtectedStack,
+  signThrough,
+  withProtected,
+} from "../../support/protected-stack.ts";
 import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -24,6 +32,20 @@ for (const [fsync, verdict] of [
   });
 }
 
+await t.test("a live pool keeps its rows through a crash and a restart", { ...options }, (t) => {
+  const use = async (stack: ProtectedStack): Promise<void> => {
+    await stack.up();
+    const active = await stack.redundant();
+    const rows = await signThrough(await guestbookClient(stack), () =>
+      stack.compose(`kill host-${active}`),
+    );
+    await stack.compose("down");
+    await stack.up();
+    t.equal(await lostOf(await guestbookClient(stack), rows), 0, `none of ${rows.length} is lost`);
+  };
+  return withProtected(t, copyOfGuestbook(t), use, "--level 1");
+});
+
 await t.test("the recovery site loses only the writes of its lag", { ...options }, async (t) => {
   const cwd = copyOfGuestbook(t);
   const { status, out, err } = await inProject(
@@ -35,4 +57,26 @@ await t.test("the recovery site loses only the writes of its lag", { ...options 
   t.equal(status, 0, "exit status");
   t.ok(lost.acknowledged > 0, "the writes on the link are lost");
   t.ok(Number(lost.oldestMs) <= Number(dr?.lagMs.max), "no lost write is older");
+});
+
+const BACKS_OFF = `let retryAt;
+async function withBackOff(request) {
+  if (Date.now() < retryAt) throw new Error("backing off");
+  return handle(request).catch((error) => {
+    retryAt ??= Date.now() + 30_000;
+    throw error;
+  });
+}
+createServer(`;
+
+await t.test("an application's slow reconnect is not the site's", { ...options }, async (t) => {
+  const cwd = copyOfGuestbook(t);
+  edit(cwd, "app.mjs", "await handle(request)", "await withBackOff(request)");
+  edit(cwd, "app.mjs", "createServer(", BACKS_OFF);
+  const line = `run dr/site-loss ${STACK.replace(".yml", ".yml#db")} --rate 10 --deadline 90s`;
+  const { status, out, err } = await inProject(cwd, line);
+  t.comment(out, err);
+  t.equal(status, 0, "exit status");
+  t.ok(Number(latestVerdict(cwd).recovery[0]?.measuredMs) > 30_000, "it counts as downtime");
+  t.match(checksOf(latestVerdict(cwd))["liveness"], /^pass.*without the guest's own time/);
 });
