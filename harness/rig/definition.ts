@@ -281,6 +281,8 @@ export interface SystemRecord {
   readonly spec: ClusterSpec;
   readonly lines: readonly HistoryLine[];
   readonly operations: readonly Operation[];
+  /** Those that no promotion of a recovery site gave up. Default: all. */
+  readonly surviving?: readonly Operation[];
   readonly events: readonly RunEvent[];
   /** What the definition of a fault declares. */
   readonly disruptionOf: (fault: string) => Disruption | undefined;

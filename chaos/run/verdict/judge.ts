@@ -50,7 +50,7 @@ function falseFailoversIn(evidence: Evidence): Pick<Judged, "falseFailovers"> {
 
 function judgeOneVm(evidence: Evidence): Judged {
   const facts = factsOf(evidence);
-  const { checks: ofSystem, ...system } = checkSystem(evidence, facts.operations);
+  const { checks: ofSystem, ...system } = checkSystem(evidence, facts.operations, facts.surviving);
   const checks: CheckResult[] = [];
   for (const it of checkersFor(facts))
     checks.push(

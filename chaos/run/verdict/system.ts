@@ -35,6 +35,7 @@ export function identityOf(plan: Plan, events: Evidence["events"] = []): Identit
 export function checkSystem(
   evidence: Evidence,
   operations: readonly Operation[],
+  surviving: readonly Operation[] = operations,
 ): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
   const { plan, lines, events, vm, isUnfinished } = evidence;
   if (vm !== undefined) return { checks: [] };
@@ -46,6 +47,7 @@ export function checkSystem(
     spec,
     lines,
     operations,
+    surviving,
     events,
     isSimulated: isSimulated(bed),
     hasApplication: traitsOf(plan.workload.name).replacesProbe,

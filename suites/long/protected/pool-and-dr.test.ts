@@ -50,13 +50,14 @@ await t.test("the recovery site loses only the writes of its lag", { ...options 
   const cwd = copyOfGuestbook(t);
   const { status, out, err } = await inProject(
     cwd,
-    `run dr/site-loss ${STACK} --rate 20 --vary dr=600ms --runs 1`,
+    `run dr/site-loss ${STACK} --rate 20 --vary dr=400ms --runs 1`,
   );
   t.comment(out, err);
-  const { dr, lost } = latestVerdict(cwd);
+  const { dr, lost, system } = latestVerdict(cwd);
   t.equal(status, 0, "exit status");
   t.ok(lost.acknowledged > 0, "the writes on the link are lost");
   t.ok(Number(lost.oldestMs) <= Number(dr?.lagMs.max), "no lost write is older");
+  t.notMatch(String(system?.warnings), "flush", "no volume is blamed");
 });
 
 const BACKS_OFF = `let retryAt;

@@ -45,7 +45,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const writes = checkWrites(record.operations);
   const mirror = checkMirror(events, writes);
   const members = checkMembers(events);
-  const unflushed = describeUnflushed(events, writes);
+  const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
   const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
   return {
