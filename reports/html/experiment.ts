@@ -9,6 +9,7 @@ import {
   experimentNotes,
   type Figure,
   figureIn,
+  isEmulated,
   passedText,
   shownFigures,
   spreadOf,
@@ -83,6 +84,15 @@ function rowOf(
   ];
 }
 
+/** Continues the title of a chart of times. Empty if no run was emulated. */
+function describeEmulation({ curves }: Curves): string {
+  const cells = curves.flatMap(({ points }) => points.map(({ cell }) => cell));
+  const levels = cells.filter(isEmulated).flatMap(({ runs }) => runs.map(({ level }) => level));
+  if (levels.length === 0) return "";
+  if (cells.every(isEmulated)) return ", emulated";
+  return `, emulated at Level ${[...new Set(levels)].join(" and ")}`;
+}
+
 function figureChart(all: Curves, figure: Figure): Html {
   const xOf = ({ setting }: CurvePoint): number | string =>
     all.isNumeric ? (setting.value ?? 0) : setting.text;
@@ -98,7 +108,7 @@ function figureChart(all: Curves, figure: Figure): Html {
   );
   const finite = runs.filter(({ y }) => Number.isFinite(y));
   const endless = runs.filter(({ y }) => !Number.isFinite(y));
-  const heading = html`<h3>${titleOf(figure)}</h3>`;
+  const heading = html`<h3>${titleOf(figure)}${figure.unit === "ms" && describeEmulation(all)}</h3>`;
   if (finite.length === 0) {
     const why =
       runs.length === 0 ? "Not measured." : `In every run: ${amountText(Infinity, figure)}.`;

@@ -10,6 +10,7 @@ import { figuresOf } from "./figures.ts";
 import { counted, formatMs, whole } from "./format.ts";
 import { known, largest, sum } from "./lists.ts";
 import type { Matrix, MatrixCell } from "./matrix.ts";
+import { isEmulated } from "./experiment.ts";
 import { isIntendedOutage, longestDowntime } from "./totals.ts";
 
 const LIST = new Intl.ListFormat("en-GB");
@@ -64,7 +65,9 @@ function longestIn(cells: readonly MatrixCell[]): string | null {
   const runs = cells.flatMap((cell) => cell.runs).filter((run) => !isIntendedOutage(run));
   const longest = largest(runs.map((run) => figuresOf(run).downtimeMs));
   if (longest === null) return null;
-  return longest === Infinity ? "endless" : longestDowntime(runs);
+  if (longest === Infinity) return "endless";
+  const worst = runs.filter((run) => figuresOf(run).downtimeMs === longest);
+  return longestDowntime(runs) + (isEmulated({ runs: worst }) ? " (emulated)" : "");
 }
 
 /** Levels are set against each other only in the cases that they share, if there are any. */

@@ -200,7 +200,7 @@ export function amountText(value: number, { unit, endless = "no end" }: Figure):
   return unit === "ms" && value < 10 ? value.toFixed(1) : whole(value);
 }
 
-function isEmulated({ runs }: ExperimentCell): boolean {
+export function isEmulated({ runs }: Pick<ExperimentCell, "runs">): boolean {
   return runs.some(({ system }) => system?.guest?.isEmulated === true);
 }
 

@@ -164,3 +164,18 @@ await t.test("the sentence names the edge of a change, and equal curves once", a
   );
   t.match(renderReport(runs), "failureTimeout (ms), log scale", "the setting with more values");
 });
+
+await t.test("the page marks emulated times, in its conclusion and its charts", async (t) => {
+  const pageWith = (isEmulated: boolean): string =>
+    renderReport(
+      [2, 3].flatMap((level) => {
+        const guest = { isEmulated: isEmulated && level === 3, resetConnections: 0 };
+        const setting = { name: "level", text: String(level), value: level };
+        return cell([setting], [100 * level], { level, system: { name: "pair", guest } });
+      }),
+    );
+  t.match(pageWith(true), /200 ms for Level 2 and 300 ms \(emulated\) for Level 3/);
+  t.match(pageWith(true), "<h3>Downtime (ms), emulated at Level 3</h3>");
+  t.match(pageWith(true), "<h3>Failed requests</h3>");
+  t.notMatch(pageWith(false), "emulated");
+});
