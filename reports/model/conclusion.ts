@@ -6,11 +6,11 @@ import { startedAtOf } from "../../harness/record/run-folder.ts";
 import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { ReportedRun } from "./details.ts";
+import { isEmulated } from "./experiment.ts";
 import { figuresOf } from "./figures.ts";
 import { counted, formatMs, whole } from "./format.ts";
 import { known, largest, sum } from "./lists.ts";
 import type { Matrix, MatrixCell } from "./matrix.ts";
-import { isEmulated } from "./experiment.ts";
 import { isIntendedOutage, longestDowntime } from "./totals.ts";
 
 const LIST = new Intl.ListFormat("en-GB");
