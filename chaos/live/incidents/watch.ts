@@ -298,7 +298,7 @@ export class IncidentWatch {
     const hasNoPing = this.whyUnchecked(vm.vm) === "no-ping";
     for (const [index, site] of SITES.entries()) {
       const isIgnored = hasNoPing && this.#probes.get(vm.vm)?.[index]?.isIgnored();
-      if (!isIgnored || vm.active === null) continue;
+      if (!isIgnored || vm.active === null || vm.power !== undefined) continue;
       // The peer of a pair carries the clients of a host without a client network.
       const peers = vm.level === 1 ? [] : (vm.health ?? []).map(({ host }) => host);
       if (![vm.active, ...peers].some((host) => hasClientNetwork(host, vm, rig))) continue;
