@@ -72,7 +72,7 @@ async function memoryRow(image: string): Promise<Row> {
     for (let key = 1; key < FILLED_MB; key += 1) await redis.copy("filler", `filler ${key}`);
     redis.disconnect();
     const peak = Math.round(peakMiBOf(cluster, activeOf(cluster)));
-    const limit = 2.5 * LARGE_MB + 300;
+    const limit = 2 * LARGE_MB + 250;
     const what = `Peak memory of the active host and its QEMU, with ${FILLED_MB} MiB of data in 1 GiB`;
     return fact(what, `${peak} MiB`, {
       target: `≤ ${limit} MiB`,
