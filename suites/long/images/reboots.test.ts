@@ -68,7 +68,7 @@ class LiveVm {
   }
 }
 
-await t.test("reboots straight after an fsync lose nothing at Level 3", NEEDS, async (t) => {
+await t.test("reboots straight after an fsync lose nothing at Level 3", { ...NEEDS }, async (t) => {
   const vm = new LiveVm(t);
   await vm.start(t, 3);
   const lines = Array.from({ length: REBOOTS }, (_, index) => String(index));
@@ -89,19 +89,23 @@ await t.test("reboots straight after an fsync lose nothing at Level 3", NEEDS, a
 });
 
 for (const level of [1, 2, 3]) {
-  await t.test(`status says how to start a VM that is off at Level ${level}`, NEEDS, async (t) => {
-    const vm = new LiveVm(t);
-    await vm.start(t, level);
-    await vm.appendAnd("poweroff", "last");
-    const shown = await vm.command("status");
-    t.comment(shown);
-    t.match(shown, /powered off.*force-boot\s+a/s);
-    t.equal(await vm.shell("echo on"), "", "a client is refused");
-    t.match(await vm.command("force-boot a"), "is booting");
-    await vm.untilPower(undefined);
-    t.equal(await vm.shell("cat lines"), "last");
-    const { incidents = [] } = await vm.status();
-    const own = incidents.filter(({ causes }) => causes.includes("power-off of the guest"));
-    t.has(own, [{ outages: 1 }], "the outage belongs to the power-off", { incidents });
-  });
+  await t.test(
+    `status says how to start a VM that is off at Level ${level}`,
+    { ...NEEDS },
+    async (t) => {
+      const vm = new LiveVm(t);
+      await vm.start(t, level);
+      await vm.appendAnd("poweroff", "last");
+      const shown = await vm.command("status");
+      t.comment(shown);
+      t.match(shown, /powered off.*force-boot\s+a/s);
+      t.equal(await vm.shell("echo on"), "", "a client is refused");
+      t.match(await vm.command("force-boot a"), "is booting");
+      await vm.untilPower(undefined);
+      t.equal(await vm.shell("cat lines"), "last");
+      const { incidents = [] } = await vm.status();
+      const own = incidents.filter(({ causes }) => causes.includes("power-off of the guest"));
+      t.has(own, [{ outages: 1 }], "the outage belongs to the power-off", { incidents });
+    },
+  );
 }
