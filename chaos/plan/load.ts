@@ -96,6 +96,9 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
     throw new UnfitWorkload(name, "writes no values of a chosen size", "Leave valueBytes out.");
   const options = parseWorkloadOptions(name, given);
   const topology = withSurvivingSite(name, plan);
+  // Only an application's baseline may last long enough for so few requests.
+  if (rate !== undefined && rate < 1 && !startsApplication(name, topology))
+    throw new UnfitWorkload(name, "needs a rate of at least 1 a second", "Raise --rate.");
   const workload = {
     ...plan.workload,
     // Without clients, the probe is the load.

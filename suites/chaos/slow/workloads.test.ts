@@ -126,6 +126,7 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["list --workload-option a=b", /a: unknown field/],
     ["probe --value-bytes 200", /writes no values/],
     ["list --rate 0", /from 0.1 to 10000/],
+    ["probe --rate 0.1", /needs a rate of at least 1/],
     ["lst", /no workload "lst"/],
   ] as const) {
     const { status, err } = await commandHere(dir, ...RUN, "--workload", ...flags.split(" "));
