@@ -90,7 +90,8 @@ await t.test("a stored plan is replayed with only what it cannot supply", async 
 await t.test("--rate takes the units that `limits` takes", async (t) => {
   for (const text of ["50", "50/s", "50 rps", "3000/min", "0.05k", "50 requests per second"])
     t.same(parsedOrNull("--rate", text), { rate: 50 }, text);
-  for (const text of ["fast", "50 MB/s", "0 rps", "30/min", "11k", "50 per fortnight"])
+  t.same(parsedOrNull("--rate", "30/min"), { rate: 0.5 });
+  for (const text of ["fast", "50 MB/s", "0 rps", "3/min", "11k", "50 per fortnight"])
     t.equal(parsedOrNull("--rate", text), null, text);
 });
 
