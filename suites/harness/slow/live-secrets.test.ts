@@ -1,5 +1,5 @@
 /** A live cluster finds a project's secrets, although faultline.yml has only names and paths. */
-import { appendFileSync, cpSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, statSync, unwatchFile, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { hideSecrets } from "../../../harness/support/secrets.ts";
@@ -93,6 +93,8 @@ await t.test("a running controller passes on a new password, and keeps the old",
     writeFileSync(source, JSON.stringify([{ source: word, flags: "g" }]));
   change("first-1");
   relaySecrets(source, target);
+  // The relay would write into the folder while tap removes it.
+  t.teardown(() => unwatchFile(source));
   t.equal(onHost(), "[secret] second-2");
   // The watch takes its first look in the background, so one write may come too early.
   await waitFor(() => {
