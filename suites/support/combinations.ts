@@ -109,6 +109,12 @@ function commandOf({ command, subject, level, workload }: Choice): string {
   }
 }
 
+/** The line's 100 samples decide a median on any machine, but cannot bound the default's p99. */
+export function objectiveOf({ command, workload }: Combination): string {
+  if (command !== "limits") return "";
+  return ` --objective ${workload.includes("http") ? "request" : "write"}p50<500ms`;
+}
+
 function reasonsOf(choice: Choice): readonly string[] {
   const isPoolSweep = choice.command === "limits" && choice.level === "level1";
   return [

@@ -6,7 +6,13 @@ import { chmodSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Test } from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
-import { type Combination, combinations, HTTP_GUEST, writeInputs } from "./combinations.ts";
+import {
+  type Combination,
+  combinations,
+  HTTP_GUEST,
+  objectiveOf,
+  writeInputs,
+} from "./combinations.ts";
 import { faultline } from "./command.ts";
 import { skipWithoutDocker } from "./docker.ts";
 import { needsMount } from "./native.ts";
@@ -83,12 +89,6 @@ function problemsIn(out: string): readonly string[] {
     .map((path) => JSON.parse(readFileSync(join(out, path), "utf8")) as VerdictDocument)
     .flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "pass"))
     .map(({ name }) => name);
-}
-
-/** The line's 100 samples decide a median on any machine, but cannot bound the default's p99. */
-function objectiveOf({ command, workload }: Combination): string {
-  if (command !== "limits") return "";
-  return ` --objective ${workload.includes("http") ? "request" : "write"}p50<500ms`;
 }
 
 async function testOne(t: Test, combination: Combination, cwd: string): Promise<void> {

@@ -6,7 +6,12 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import t from "tap";
-import { combinations, reasonsAfter, writeInputs } from "../../support/combinations.ts";
+import {
+  combinations,
+  objectiveOf,
+  reasonsAfter,
+  writeInputs,
+} from "../../support/combinations.ts";
 import { linesAdvisedBy } from "../../support/hints.ts";
 import { sampled } from "../../support/size.ts";
 import { commandHere } from "../cli/here.ts";
@@ -47,7 +52,8 @@ await t.test("a simulated combination passes, or gives its answer", LONG, async 
   const simulated = combinations().filter(
     ({ bed, reasons }) => bed === "sim" && reasons.length === 0,
   );
-  for (const { line } of sampled(simulated, 6)) {
+  for (const combination of sampled(simulated, 6)) {
+    const line = combination.line + objectiveOf(combination);
     const { status, out, err } = await commandHere(cwd, ...line.split(" "));
     t.equal(status, 0, line, { out, err });
   }
