@@ -161,18 +161,21 @@ async function killAndReturn(
 ): Promise<void> {
   await workload.phase("fault");
   const killedAt = await rig.kill(host);
-  mark(rig, { fault: "kill-host", host, step: number, at: killedAt });
+  const endKill = mark(rig, { fault: "kill-host", host, step: number, at: killedAt });
   await until(rig, "served again", () => isServed(rig));
   await rig.until(Math.max(rig.now(), killedAt + DEAD_US));
   const returnedAt = await rig.start(host);
+  endKill();
   // Its own entry, so that what the return costs is not taken for what the kill did.
-  mark(rig, { fault: "return-host", host, step: number, at: returnedAt });
+  const endReturn = mark(rig, { fault: "return-host", host, step: number, at: returnedAt });
   await untilRedundant(rig);
+  endReturn();
   await workload.phase("calm");
   await rig.until(rig.now() + CALM_US);
   if (!isPairRedundant(rig)) throw new Error("duplex did not last");
 }
 
+/** Its result marks the heal. Without one, the check would sort all later writes for each fault. */
 function mark(
   rig: PairRig,
   of: {
@@ -181,9 +184,11 @@ function mark(
     readonly step: number;
     readonly at: number;
   },
-): void {
+): () => void {
   const { fault, host, step, at } = of;
-  rig.report("fault", { fault, target: host, step, state: "injected", atInjectUs: at });
+  const fields = { fault, target: host, step, atInjectUs: at };
+  rig.report("fault", { ...fields, state: "injected" });
+  return () => rig.report("fault", { ...fields, state: "healed" });
 }
 
 function auditOf(rig: PairRig, mustBeEqual: boolean): Divergence {
