@@ -17,6 +17,8 @@ export interface Route {
   readonly port?: number | undefined;
   toGuest(size: number, deliver: (lease: RouteLease) => void): void;
   toClient(size: number, deliver: () => void): void;
+  /** Calls back once it is known whether the guest's host has outlived this moment. */
+  pingHost(done: () => void): void;
 }
 
 export class Connection {
@@ -60,10 +62,20 @@ export class Connection {
     const onread = { buffer: READ_BUFFER, callback: (length: number) => this.#sendReply(length) };
     const guest = connect({ host: address, port, noDelay: true, allowHalfOpen: true, onread });
     this.#guest = guest;
-    guest.on("end", () => this.#route.toClient(0, () => this.#client.end()));
-    guest.on("error", () => this.#route.toClient(0, () => abort(this.#client)));
+    guest.on("end", () => this.#sendClose(() => this.#client.end()));
+    guest.on("error", () => this.#sendClose(() => abort(this.#client)));
     guest.on("drain", () => this.#throttleClient());
     guest.on("close", () => this.#reportIfClosed());
+  }
+
+  /**
+   * When a host is killed, the kernel may close its guest's sockets before the lease's connection.
+   * A machine without power closes nothing, so the client must not see that (rule RT6).
+   */
+  #sendClose(deliver: () => void): void {
+    this.#route.pingHost(() => {
+      if (!this.#client.destroyed) this.#route.toClient(0, deliver);
+    });
   }
 
   #sendRequest(bytes: Buffer): void {

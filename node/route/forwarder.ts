@@ -43,10 +43,13 @@ export interface ForwarderOptions {
   /** The clock of `RouteLease.untilUs`. */
   readonly nowUs: () => number;
   readonly onReply: (reply: ForwardedReply) => void;
+  /** Calls back once the host has answered, or its lease has been revoked. */
+  readonly pingHost: (host: HostId, done: () => void) => void;
 }
 
 export class Forwarder {
   readonly #onReply: ForwarderOptions["onReply"];
+  readonly #pingHost: ForwarderOptions["pingHost"];
   readonly #nowUs: () => number;
   readonly #gate: LeaseGate;
   readonly #requests = new Transit();
@@ -56,9 +59,10 @@ export class Forwarder {
   #destination: Destination | null = null;
   #isIntakeStopped = false;
 
-  constructor({ nowUs, onReply }: ForwarderOptions) {
+  constructor({ nowUs, onReply, pingHost }: ForwarderOptions) {
     this.#gate = new LeaseGate(nowUs);
     this.#onReply = onReply;
+    this.#pingHost = pingHost;
     this.#nowUs = nowUs;
   }
 
@@ -138,6 +142,7 @@ export class Forwarder {
   /** The gate is at the host's end of the links, so a request that they delay is checked late. */
   #routeTo(host: HostId): Route {
     return {
+      pingHost: (done) => this.#pingHost(host, done),
       toGuest: (size, deliver) => this.#requests.send(size, () => this.#gate.admitRequest(deliver)),
       toClient: (size, deliver) =>
         this.#gate.admitReply((lease, releasedAtUs) =>

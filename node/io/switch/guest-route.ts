@@ -22,6 +22,7 @@ import { parseRouteLease } from "../../wire/route-lease.ts";
 import type { RoleOptions } from "../shared/control/running-process.ts";
 import { bind } from "../shared/net/handshake-server.ts";
 import { acceptHosts } from "../shared/net/host-acceptor.ts";
+import type { Link } from "../shared/net/link.ts";
 import { monotonicUs } from "../shared/process/clock.ts";
 import type { SwitchInput } from "./client-events.ts";
 import { listenForClients } from "./client-sockets.ts";
@@ -32,6 +33,8 @@ export class GuestRoute {
   readonly #vm: SwitchFile["vms"][number];
   readonly #options: RoleOptions<SwitchFile>;
   readonly #loops: ReadonlyMap<string, LinkLoop>;
+  /** The latest connection on which each host sent its leases. */
+  readonly #leaseLinks = new Map<HostId, Link>();
   readonly #paths: readonly {
     host: HostId;
     via: PathKind;
@@ -58,6 +61,7 @@ export class GuestRoute {
     }));
     this.forwarder = new Forwarder({
       nowUs: monotonicUs,
+      pingHost: (host, done) => this.#leaseLinks.get(host)?.ping(done),
       onReply: ({ host, lease: { vmBoot, gen }, releasedAtUs: intakeAtUs, bytes }) =>
         dispatch({
           kind: "forwarded",
@@ -106,7 +110,10 @@ export class GuestRoute {
       self,
       reporter,
       parse: parseRouteLease,
-      up: (conn, host) => void hosts.set(conn, host),
+      up: (conn, host, link) => {
+        hosts.set(conn, host);
+        this.#leaseLinks.set(host, link);
+      },
       frame: (conn, lease) => {
         const host = hosts.get(conn);
         if (host !== undefined) this.forwarder.setLease(host, lease);

@@ -4,9 +4,13 @@
  * to a paused peer.
  */
 import { once } from "node:events";
+import type { Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { WebSocket, WebSocketServer } from "ws";
 import { createLink, type Link } from "../../../node/io/shared/net/link.ts";
+import { LeaseGate } from "../../../node/route/lease-gate.ts";
+import type { RouteLease } from "../../../node/wire/route-lease.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
 
 const MIB = 1024 * 1024;
@@ -16,6 +20,7 @@ const SENT_AT_ONCE = 80;
 interface Linked {
   readonly link: Link;
   readonly peer: WebSocket;
+  readonly peerSocket: Socket;
   /** When the link closed, by `performance.now()`. */
   readonly closed: Promise<number>;
 }
@@ -41,9 +46,12 @@ async function linked(t: Test): Promise<Linked> {
     server.close();
   });
   peer.on("error", () => undefined);
+  const upgraded = new Promise<Socket>((resolve) => {
+    peer.once("upgrade", ({ socket }) => resolve(socket));
+  });
   // Until it is open it cannot be paused.
   const [link] = await within(Promise.all([accepted, once(peer, "open")]), "a link");
-  return { link, peer, closed };
+  return { link, peer, peerSocket: await upgraded, closed };
 }
 
 /** 80 MiB, then a byte every 50 ms. */
@@ -80,4 +88,52 @@ await t.test("a peer that resumes reading after 2 s loses nothing", async (t) =>
   sendOn(t, link);
   await within(Promise.race([all, closed]), "all that was sent, or the end of the link");
   t.ok(received > SENT_AT_ONCE * MIB + 80, `${received} bytes arrived`);
+});
+
+const ENDINGS = {
+  "stays open": () => undefined,
+  ends: ({ peerSocket }: Linked) => peerSocket.destroy(),
+  "is reset": ({ peerSocket }: Linked) => peerSocket.resetAndDestroy(),
+  "ends after a message": ({ peer, peerSocket }: Linked) => {
+    peer.send(new Uint8Array(1));
+    peerSocket.destroy();
+  },
+};
+
+// A switch that runs late finds the end of a host and the last reply of its guest in one poll.
+for (const [how, end] of Object.entries(ENDINGS)) {
+  await t.test(`a reply passes only with its lease's connection, which ${how}`, async (t) => {
+    const host = await linked(t);
+    const guest = await linked(t);
+    const gate = new LeaseGate(() => 0);
+    gate.setLease({ untilUs: 1 } as RouteLease);
+    void host.closed.then(() => gate.setLease(null));
+    let hasPassed = false;
+    guest.peer.on("message", () =>
+      gate.admitReply(() => {
+        hasPassed = true;
+      }),
+    );
+    await nextTurn();
+    end(host);
+    guest.link.send(new Uint8Array(1));
+    await within(once(guest.peer, "message"), "the reply");
+    for (let turn = 0; turn < 5; turn += 1) await nextTurn();
+    t.equal(hasPassed, how === "stays open");
+  });
+}
+
+await t.test("a ping waits for the peer, or for the end of the link", async (t) => {
+  const { link, peer, closed } = await linked(t);
+  const ping = () => within(new Promise<void>((resolve) => link.ping(resolve)), "a ping");
+  await ping();
+  peer.pause();
+  const order: string[] = [];
+  void closed.then(() => order.push("closed"));
+  const unanswered = ping().then(() => order.push("ping"));
+  for (let turn = 0; turn < 5; turn += 1) await nextTurn();
+  peer.terminate();
+  await unanswered;
+  await ping();
+  t.same(order, ["closed", "ping"]);
 });

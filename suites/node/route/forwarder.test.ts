@@ -45,7 +45,7 @@ async function listen(t: Test, accept: (socket: Socket) => void): Promise<number
 }
 
 /** A client that is connected, through a forwarder, to the guest of host a. */
-async function connected(t: Test) {
+async function connected(t: Test, pingHost = (done: () => void): unknown => done()) {
   const clock = { nowUs: 0 };
   const replies: ForwardedReply[] = [];
   const guests: Socket[] = [];
@@ -53,6 +53,7 @@ async function connected(t: Test) {
   const forwarder = new Forwarder({
     nowUs: () => clock.nowUs,
     onReply: (reply) => replies.push(reply),
+    pingHost: (_host, done) => pingHost(done),
   });
   const follow = (path: LinkPath | null): void =>
     forwarder.follow({ host: "a", vmBoot: lease.vmBoot, path });
@@ -149,6 +150,25 @@ await t.test("clients are reset when their boot ends, or no host serves it", asy
   forwarder.setLease("a", null);
   t.match(await once(dial().resume(), "error"), [{ code: "ECONNRESET" }]);
 });
+
+for (const close of ["end", "resetAndDestroy"] as const) {
+  for (const hostState of ["lives", "is dead", "was replaced"] as const) {
+    await t.test(`a guest calls ${close}, and its host ${hostState}`, async (t) => {
+      const pings: (() => void)[] = [];
+      const { client, guest, forwarder, replies } = await connected(t, (done) => pings.push(done));
+      client.on("error", () => undefined).on("end", () => client.end());
+      guest[close]();
+      const answer = await waitFor(() => pings[0]);
+      if (hostState === "is dead") forwarder.setLease("a", null);
+      if (hostState === "was replaced") forwarder.resetConnections();
+      answer();
+      if (hostState === "lives") await waitFor(() => forwarder.connectionCount === 0);
+      else await sleep(SETTLE_MS);
+      t.equal(replies.length, hostState === "lives" ? 1 : 0, "packets that reached the client");
+      t.equal(forwarder.resetConnections(), hostState === "is dead" ? 1 : 0, "left to reset");
+    });
+  }
+}
 
 await t.test("a new client waits for a path to a host that serves", async (t) => {
   const { forwarder, follow, dial, guests } = await connected(t);

@@ -41,6 +41,8 @@ export interface Link {
    * and a wake-up of the receiver.
    */
   flush(): void;
+  /** Calls back once the peer has answered a ping that is sent now, or else after `closed`. */
+  ping(done: () => void): void;
   /** Drops the connection without a closing handshake. `closed` follows. Idempotent. */
   close(): void;
 }
@@ -96,9 +98,7 @@ export function createLink(
     if (isBinary === (kind === "binary")) handlers.message(data);
     else close();
   });
-  // Errors are handled by the `close` event that follows.
-  socket.on("error", () => undefined);
-  socket.once("close", () => {
+  const ping = watchPeer({ socket, carrier }, () => {
     isOpen = false;
     handlers.closed();
   });
@@ -118,6 +118,30 @@ export function createLink(
       if (isPeerStalled()) close();
     },
     flush,
+    ping,
     close,
+  };
+}
+
+/** Reports the end of the connection, and returns `Link.ping`. */
+function watchPeer({ socket, carrier }: Carried, onClosed: () => void): Link["ping"] {
+  const unanswered: (() => void)[] = [];
+  let isClosed = false;
+  const reportClosed = (): void => {
+    if (isClosed) return;
+    isClosed = true;
+    onClosed();
+    for (const done of unanswered.splice(0)) done();
+  };
+  // Errors are handled by the `close` event that follows.
+  socket.on("error", () => undefined);
+  socket.once("close", reportClosed);
+  // `close` comes a turn after the peer's FIN, which is too late to revoke a route lease (RT2).
+  carrier.once("end", reportClosed);
+  socket.on("pong", () => unanswered.shift()?.());
+  return (done) => {
+    if (isClosed) return done();
+    unanswered.push(done);
+    socket.ping();
   };
 }

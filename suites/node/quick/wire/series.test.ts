@@ -125,6 +125,7 @@ await t.test("only a peer whose hello offers it is sent a series", async (t) => 
       takesSeries: hello.ok && hello.value.series === true,
       send: (message) => void sent.push(message),
       flush: nothing,
+      ping: nothing,
       close: nothing,
     };
     const sender = createLanSender(link, TO_SWITCH);

@@ -67,4 +67,15 @@ export const BRIDGE_MUTATIONS: readonly Mutation[] = [
       suite: "suites/node/route/forwarder.test.ts",
     },
   },
+  {
+    name: "the guest of a dead host closes its connections",
+    rule: "RT6",
+    edits: [
+      { file: "node/route/forwarder.ts", find: "this.#pingHost(host, done)", replace: "done()" },
+    ],
+    beyondPlans: {
+      why: "The simulator forwards no sockets",
+      suite: "suites/node/route/forwarder.test.ts",
+    },
+  },
 ];
