@@ -23,7 +23,7 @@ const UNDISTURBED = [
 ];
 
 /** These keep both cores busy, and their servers time out beside others. They hold every lane. */
-const HEAVY = /^e2e\/(systems\/gallery|native\/image|compose\/(bed|levels))\./;
+const HEAVY = /^e2e\/(systems\/gallery|native\/image|compose\/(bed|levels|stack))\./;
 
 /** A file's imports from suites/support show what it uses. */
 const LANE_BY_IMPORT = {

@@ -24,8 +24,12 @@ await t.test("a stack survives the loss of its site", { ...options }, async (t) 
   const { status, out, err } = await inProject(cwd, `run splitsite/site-loss ${STACK} --verbose`);
   t.comment(out);
   t.equal(status, 0, "exit status", { err });
-  t.match(checksOf(latestVerdict(cwd)), { durability: /^pass/, members: /^pass: none of 6/ });
-  t.match(flat(out), /came from site b.*recovery [\d,.]+ ms \(db [\d,.]+ ms, then front /);
+  const verdict = latestVerdict(cwd);
+  t.match(checksOf(verdict), { durability: /^pass/, members: /^pass: none of 6/ }, "the checks");
+  t.match(flat(out), /came from site b/, "the clients' site");
+  t.ok(/recovery [\d,.]+ ms \(db [\d,.]+ ms, then front /.test(flat(out)), "the members' stages", {
+    recovery: JSON.stringify(verdict.recovery),
+  });
   t.notMatch(allText(join(cwd, ".faultline")), /open-sesame|cache-word/);
   t.same(await leftOf(projectIn(err)), []);
 });
