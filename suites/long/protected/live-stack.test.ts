@@ -67,9 +67,9 @@ await t.test("a stack keeps its ports and data through two failovers", options, 
       await statesOf(stack),
       "app running,cache running,db healthy,front running,migrate completed,worker running",
     );
-    t.equal(
-      (await stack.compose("logs host-a host-b")).match(/migrate \| /g)?.length,
-      1,
+    t.same(
+      (await stack.compose("logs host-a host-b")).match(/(?<=migrate \| )\w*/g),
+      ["SET", "CREATE"],
       "the job ran once",
     );
 
