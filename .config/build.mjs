@@ -22,6 +22,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { inspectBuild } from "./build-stamp.mjs";
 import { bundleLibraries, LIBRARIES } from "./bundle-libraries.mjs";
+import { FORWARDERS } from "./entry-points.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -47,7 +48,7 @@ const assetsIn = (prefix) =>
 
 function isStale(path) {
   const source = relative("dist", path);
-  if (source.startsWith(`${LIBRARIES}/`)) return false;
+  if (source.startsWith(`${LIBRARIES}/`) || FORWARDERS.has(source)) return false;
   if (source.startsWith("bin/")) return !BUNDLED.has(source) && !source.startsWith(`${HARNESS}/`);
   if (existsSync(join(ROOT, source))) return false;
   const compiled = /^(.*)\.(?:js|js\.map|d\.ts)$/.exec(source);
@@ -61,6 +62,13 @@ function copyIfChanged(path) {
   if (existsSync(target) && readFileSync(target).equals(readFileSync(source))) return;
   mkdirSync(dirname(target), { recursive: true });
   copyFileSync(source, target);
+}
+
+function writeForwarders() {
+  for (const [path, text] of FORWARDERS) {
+    mkdirSync(dirname(join(DIST, path)), { recursive: true });
+    writeFileSync(join(DIST, path), text);
+  }
 }
 
 /**
@@ -249,6 +257,7 @@ process.stderr.write("building ...\n");
 const compiler = compile(flags);
 for (const path of filesIn("dist").filter(isStale)) rmSync(join(ROOT, path));
 for (const path of assetsIn("")) copyIfChanged(path);
+writeForwarders();
 if (compiler.status === 0) await bundle();
 
 const seconds = ((performance.now() - start) / 1000).toFixed(1);

@@ -12,9 +12,10 @@ export const RUNTIME = "/.faultline";
 export const BUSYBOX = `${RUNTIME}/busybox`;
 /** A volume with the files of each image. */
 export const ROOTS = `${RUNTIME}/roots`;
-/** This subject's folder in Faultline's image. */
-export const PROGRAMS = "/app/dist/harness/systems/compose-guest";
-export const SCRIPTS = `${PROGRAMS}/scripts`;
+/** The only folder of Faultline's image that a generated file may name (.config/entry-points.mjs). */
+export const ENTRY_POINTS = "/app/dist/bin/entry";
+/** The guest's scripts in that image. */
+export const SCRIPTS = "/app/dist/harness/systems/compose-guest/scripts";
 /** A host writes the supervisor's plan here, in memory. */
 export const PLAN = "/tmp/plan";
 /** The supervisor's own folder, which ends with each boot. */

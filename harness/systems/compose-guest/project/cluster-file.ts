@@ -8,11 +8,11 @@ import { basename, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { packageRoot } from "../../../support/package-paths.ts";
 import {
+  ENTRY_POINTS,
   OUTLINE_VARIABLE,
   type Outline,
   ROOTS,
   RUNTIME,
-  SCRIPTS,
   START_MS,
 } from "../manifest/layout.ts";
 import { literal } from "../read/compose-yaml.ts";
@@ -80,7 +80,7 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
     user: "0:0",
     network_mode: "none",
     healthcheck: { disable: true },
-    command: ["sh", `${SCRIPTS}/set-up.sh`],
+    command: ["sh", `${ENTRY_POINTS}/set-up.sh`],
     volumes: [
       `${RUNTIME_VOLUME}:${RUNTIME}`,
       `${ROOTS_VOLUME}:${ROOTS}`,

@@ -1,12 +1,12 @@
 /** The compose service of a host that runs a compose guest, and the networks of its switch. */
 import type { ServiceConfig } from "../../../docker/file/deployment.ts";
 import {
+  ENTRY_POINTS,
   guestAddressOf,
   HOST_GATEWAY,
   MANIFEST_VARIABLE,
   ROOTS,
   RUNTIME,
-  SCRIPTS,
 } from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
 import { NO_NEW_PRIVILEGES } from "../plan/launch.ts";
@@ -112,7 +112,7 @@ export function hostServiceOf(
     ...shipped,
     ...literal(rightsOf(guest, manifest)),
     ...inputs,
-    command: ["busybox", "sh", `${SCRIPTS}/host.sh`, host],
+    command: ["busybox", "sh", `${ENTRY_POINTS}/host.sh`, host],
     environment: { [MANIFEST_VARIABLE]: literal(JSON.stringify(manifest)) },
     // Compose writes a secret that comes from a variable into the container.
     read_only: false,

@@ -16,7 +16,7 @@ import {
   valuesIn,
   variablesOf,
 } from "../manifest/fingerprint.ts";
-import { PROGRAMS, RUNTIME } from "../manifest/layout.ts";
+import { ENTRY_POINTS, RUNTIME } from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
 import { writtenCheckOf } from "../manifest/written-check.ts";
 import { healthCheckOf } from "../plan/launch.ts";
@@ -126,7 +126,7 @@ export function checkOf(guest: ComposeGuest, values: Values, command: string): o
   return {
     command: literal([
       "node",
-      `${PROGRAMS}/check/main.js`,
+      `${ENTRY_POINTS}/check.js`,
       JSON.stringify(expected),
       command,
       JSON.stringify(secrets.sources),
