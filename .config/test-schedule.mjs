@@ -11,7 +11,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 
 const REAL_TIME = [
-  /^(e2e|project\/package|node\/io|harness\/(local|workload|slow\/adapter))\//,
+  /^(e2e|project\/package|node\/io|harness\/(local|workload|servers\/slow\/adapter))\//,
   /^reports\/slow\/limits\/page\./,
   /^long\/(?!simulated\/)/,
 ];

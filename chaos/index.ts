@@ -63,7 +63,6 @@ export type { Address, Ending } from "../harness/rig/connection.ts";
 export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/custom-fault.ts";
 export type { ClientAddress, HostView } from "../harness/rig/rig.ts";
 export type { NodePlace } from "../harness/rig/system.ts";
-export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export type {
   Adapter,
   AdapterCluster,
@@ -74,13 +73,14 @@ export type {
   NodeClient,
   Requirements,
   Role,
-} from "../harness/systems/adapter/adapter.ts";
-export { etcd } from "../harness/systems/etcd.ts";
-export type { ProtocolClient, ServedBy } from "../harness/systems/external/protocols/contract.ts";
-export { galera } from "../harness/systems/galera/galera.ts";
-export { nats } from "../harness/systems/nats.ts";
-export { postgres } from "../harness/systems/postgres/postgres.ts";
-export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
+} from "../harness/servers/adapter/adapter.ts";
+export { etcd } from "../harness/servers/built-in/etcd.ts";
+export { galera } from "../harness/servers/built-in/galera/galera.ts";
+export { nats } from "../harness/servers/built-in/nats.ts";
+export { postgres } from "../harness/servers/built-in/postgres/postgres.ts";
+export { redisSentinel } from "../harness/servers/built-in/redis-sentinel.ts";
+export type { ProtocolClient, ServedBy } from "../harness/servers/protocols/contract.ts";
+export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export type {
   GuestFile,
   GuestNode,

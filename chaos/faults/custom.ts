@@ -11,9 +11,9 @@ import {
   IMPAIRMENTS,
 } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { problemsOf, wordSchema } from "../../harness/support/user-module.ts";
-import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { type ActiveFault, type FaultContext, type Proof, shareOf, span } from "./fault.ts";
 import { type AnyFault, FAULTS, type FaultSpec, faultOf, inject } from "./registry.ts";

@@ -8,8 +8,8 @@ import * as v from "valibot";
 import { CHECKERS, checkerOf } from "../../harness/check/registry.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
+import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { programOf } from "../../harness/systems/vm/guests/guest.ts";
 import {

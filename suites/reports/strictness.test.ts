@@ -3,7 +3,7 @@ import { join } from "node:path";
 import t from "tap";
 import { Campaign } from "../../chaos/experiments/batch/campaign.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
-import { strictnessOfTears } from "../../harness/systems/adapter/devices/choice.ts";
+import { strictnessOfTears } from "../../harness/servers/adapter/devices/choice.ts";
 import { figuresOf } from "../../reports/model/figures.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 import { storeRun } from "./sample-runs.ts";

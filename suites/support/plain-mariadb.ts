@@ -4,8 +4,8 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa } from "execa";
-import { pathOf } from "../../harness/systems/adapter/programs.ts";
-import { galera } from "../../harness/systems/galera/galera.ts";
+import { pathOf } from "../../harness/servers/adapter/programs.ts";
+import { galera } from "../../harness/servers/built-in/galera/galera.ts";
 import type { Address } from "../../harness/workload/contract.ts";
 
 /** Outside the clusters' ranges. */

@@ -1,5 +1,5 @@
 /** The names that an editor offers to a suite: targets, states, checks and the built-in choices. */
-import type { Role } from "../../../harness/systems/adapter/adapter.ts";
+import type { Role } from "../../../harness/servers/adapter/adapter.ts";
 import type { DerivedState } from "../../../node/core/pair/contract/contract.ts";
 import type { MemberState } from "../../../node/core/pool/contract.ts";
 

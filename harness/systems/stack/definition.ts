@@ -7,8 +7,8 @@
 import { parse } from "node:path";
 import type { Stack } from "../../docker/file/stack.ts";
 import type { ServerSystem, ServiceFacts, SystemDefinition, Timing } from "../../rig/definition.ts";
-import { entrancesOf, startersOf } from "../external/entrances/starters.ts";
-import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
+import { entrancesOf, startersOf } from "../../servers/external/entrances/starters.ts";
+import { PROBE_PERIOD_MS } from "../../servers/protocols/contract.ts";
 import { copiesOf } from "./copies.ts";
 import { findingsOf } from "./findings.ts";
 import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";

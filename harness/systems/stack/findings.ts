@@ -13,7 +13,7 @@ import { JOB_HINT, type Stack } from "../../docker/file/stack.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
-import { tearNotes } from "../adapter/devices/choice.ts";
+import { tearNotes } from "../../servers/adapter/devices/choice.ts";
 import { exerciseOf } from "./exercised.ts";
 import { operationsOfStack } from "./setup/options.ts";
 import { checkStability } from "./stability.ts";

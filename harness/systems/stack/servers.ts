@@ -19,12 +19,12 @@ import {
 import type { Address, Endpoint, ReusableDeployment } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { SiteName, SystemSpec } from "../../rig/rig.ts";
+import type { Servers } from "../../servers/external/servers.ts";
+import type { RoleWatch } from "../../servers/external/watch.ts";
+import type { ClientUrl } from "../../servers/protocols/client-url.ts";
+import type { NodeClient, Observer, Protocol, Settings } from "../../servers/protocols/contract.ts";
+import { PROTOCOLS } from "../../servers/protocols/registry.ts";
 import { HarnessError } from "../../support/errors.ts";
-import type { ClientUrl } from "../external/protocols/client-url.ts";
-import type { NodeClient, Observer, Protocol, Settings } from "../external/protocols/contract.ts";
-import { PROTOCOLS } from "../external/protocols/registry.ts";
-import type { Servers } from "../external/servers.ts";
-import type { RoleWatch } from "../external/watch.ts";
 import { startAfterJobs } from "./jobs.ts";
 import { operationsOfStack, optionsOf } from "./setup/options.ts";
 import { addressesOf } from "./setup/published.ts";

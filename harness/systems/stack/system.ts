@@ -25,11 +25,11 @@ import {
   type WorkloadSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
+import { ExternalClients } from "../../servers/external/clients.ts";
+import { RoleWatch } from "../../servers/external/watch.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
-import { ExternalClients } from "../external/clients.ts";
-import { RoleWatch } from "../external/watch.ts";
 import { containerFaults } from "./container-faults.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";

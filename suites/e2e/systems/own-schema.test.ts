@@ -4,7 +4,7 @@
  */
 import pg from "pg";
 import t from "tap";
-import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
+import { postgres } from "../../../harness/servers/protocols/postgres.ts";
 import { bank } from "../../../harness/workload/builtin/bank.ts";
 import { listAppend } from "../../../harness/workload/builtin/list-append.ts";
 import { set } from "../../../harness/workload/builtin/set.ts";

@@ -2,9 +2,9 @@
 import t, { type Test } from "tap";
 import type { Finding } from "../../../harness/check/checker.ts";
 import type { AnyOperation } from "../../../harness/check/operations.ts";
-import type { NodeClient } from "../../../harness/systems/external/protocols/contract.ts";
-import { MysqlPool, mysql } from "../../../harness/systems/external/protocols/mysql.ts";
-import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
+import type { NodeClient } from "../../../harness/servers/protocols/contract.ts";
+import { MysqlPool, mysql } from "../../../harness/servers/protocols/mysql.ts";
+import { postgres } from "../../../harness/servers/protocols/postgres.ts";
 import { bank } from "../../../harness/workload/builtin/bank.ts";
 import { listAppend } from "../../../harness/workload/builtin/list-append.ts";
 import { set } from "../../../harness/workload/builtin/set.ts";

@@ -5,8 +5,8 @@
  */
 import t from "tap";
 import type { Ending, SystemSession } from "../../../harness/rig/connection.ts";
-import { StayingReader } from "../../../harness/systems/external/deposed.ts";
-import { Roles } from "../../../harness/systems/external/roles.ts";
+import { StayingReader } from "../../../harness/servers/external/deposed.ts";
+import { Roles } from "../../../harness/servers/external/roles.ts";
 
 function sessionOf(node: string, role: string): SystemSession {
   return {

@@ -1,7 +1,7 @@
 /** Options that take a value from a list accept its usual spellings. */
 import t from "tap";
 import * as v from "valibot";
-import { optionSchemasOf } from "../../../harness/systems/adapter/definition.ts";
+import { optionSchemasOf } from "../../../harness/servers/adapter/definition.ts";
 import { listAppend } from "../../../harness/workload/builtin/list-append.ts";
 
 const options = {

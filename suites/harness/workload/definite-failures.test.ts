@@ -5,10 +5,10 @@
  */
 import { errors } from "@nats-io/transport-node";
 import t from "tap";
-import { mysql } from "../../../harness/systems/external/protocols/mysql.ts";
-import { nats } from "../../../harness/systems/external/protocols/nats.ts";
-import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
-import { redis } from "../../../harness/systems/external/protocols/redis.ts";
+import { mysql } from "../../../harness/servers/protocols/mysql.ts";
+import { nats } from "../../../harness/servers/protocols/nats.ts";
+import { postgres } from "../../../harness/servers/protocols/postgres.ts";
+import { redis } from "../../../harness/servers/protocols/redis.ts";
 import { DIALECTS, respSession } from "../../../harness/workload/clients/dialects.ts";
 import type { Answer, Connection } from "../../../harness/workload/connection.ts";
 

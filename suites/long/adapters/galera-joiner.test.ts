@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
-import { treeOf } from "../../../harness/systems/adapter/process-tree.ts";
+import { treeOf } from "../../../harness/servers/adapter/process-tree.ts";
 import { waitFor } from "../../support/command.ts";
 import { processesWith } from "../../support/native.ts";
 import { needs, problemsOf, userProject } from "../../support/servers.ts";

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { execa } from "execa";
 import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
-import { treeOf, unlessGone } from "../../../harness/systems/adapter/process-tree.ts";
+import { treeOf, unlessGone } from "../../../harness/servers/adapter/process-tree.ts";
 import { needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
 
 t.setTimeout(900_000);

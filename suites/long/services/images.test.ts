@@ -4,8 +4,8 @@ import { machine } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { mysql } from "../../../harness/servers/protocols/mysql.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { mysql } from "../../../harness/systems/external/protocols/mysql.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
 import {

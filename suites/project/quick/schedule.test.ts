@@ -88,7 +88,7 @@ await t.test("a file holds the lanes of what it uses", async (t) => {
   t.same(lanesOf("e2e/scenarios.test.ts"), ["hosts"]);
   t.same(lanesOf("e2e/proxy/link-faults.test.ts"), ["docker", "servers", "hosts"]);
   t.same(lanesOf("reports/slow/limits/page.test.ts"), ["docker"]);
-  t.not(lanesOf("harness/slow/adapter/adapter.test.ts").length, 0);
+  t.not(lanesOf("harness/servers/slow/adapter/adapter.test.ts").length, 0);
   t.same(lanesOf("failover/level2.test.ts"), []);
 });
 

@@ -13,12 +13,12 @@ import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts"
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
+import { installedVersion } from "../../../../harness/servers/adapter/programs.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { nearestFolder } from "../../../../harness/support/nearest-folder.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
 import { noiseIn } from "../../../../harness/support/starvation.ts";
-import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
 import { requireCheckpointTools } from "../../../../harness/systems/vm/guests/image/checkpoints.ts";
 import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";

@@ -1,6 +1,7 @@
 /** Chooses the guest's client port. Its reply ends a boot, and built-in workloads and pings use it. */
+
+import { type ClientUrl, parseClientUrl } from "../../../servers/protocols/client-url.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import { type ClientUrl, parseClientUrl } from "../../external/protocols/client-url.ts";
 import { namesOf } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";
 import { clientOf, ownPortsOf, portSettingOf, portsOf, serverPortOf } from "./member-ports.ts";

@@ -1,7 +1,7 @@
 /** Works out the TCP ports of one member, and which of them its clients use. */
 import { isClusterPort } from "../../../bed/compose/layout.ts";
 import { isTask, protocolOf } from "../../../docker/file/kinds.ts";
-import { PROTOCOLS } from "../../external/protocols/registry.ts";
+import { PROTOCOLS } from "../../../servers/protocols/registry.ts";
 import type { PortSetting } from "../manifest/manifest.ts";
 import type { Member } from "../read/members.ts";
 import { configuredPortOf, serverOf } from "../servers/settings.ts";

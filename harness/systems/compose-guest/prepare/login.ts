@@ -1,5 +1,5 @@
 /** Collects the parts of a service's settings in which Faultline's clients look for a password. */
-import { redis } from "../../external/protocols/redis.ts";
+import { redis } from "../../../servers/protocols/redis.ts";
 import type { Invocation } from "../servers/server.ts";
 import { isLoginVariable } from "../servers/settings.ts";
 

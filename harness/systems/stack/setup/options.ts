@@ -5,11 +5,11 @@
 import * as v from "valibot";
 import type { SystemFlags } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
+import { CLIENT_OPTIONS } from "../../../servers/external/options.ts";
+import { parseClientUrl } from "../../../servers/protocols/client-url.ts";
+import { PLAIN_SCHEMES, PROTOCOLS } from "../../../servers/protocols/registry.ts";
 import { duration, wholeNumber } from "../../../support/input/quantities.ts";
 import { UsageError } from "../../../support/usage-error.ts";
-import { CLIENT_OPTIONS } from "../../external/options.ts";
-import { parseClientUrl } from "../../external/protocols/client-url.ts";
-import { PLAIN_SCHEMES, PROTOCOLS } from "../../external/protocols/registry.ts";
 
 const names = v.optional(v.pipe(v.string(), v.nonEmpty("must name a service")));
 

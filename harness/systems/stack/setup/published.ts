@@ -2,7 +2,7 @@
 
 import { behindPublished, type Stack } from "../../../docker/file/stack.ts";
 import type { Address } from "../../../rig/connection.ts";
-import type { ClientUrl } from "../../external/protocols/client-url.ts";
+import type { ClientUrl } from "../../../servers/protocols/client-url.ts";
 
 /** The services and ports that the client's URL means. */
 export function addressesOf(

@@ -9,9 +9,9 @@ import { readEngineName } from "../../../docker/engine.ts";
 import type { Stack, StackNode } from "../../../docker/file/stack.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { MissingDevices } from "../../../rig/system.ts";
+import { requireDevices } from "../../../servers/adapter/devices/choice.ts";
 import { AS_ROOT, quoted } from "../../../support/command-line.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import { requireDevices } from "../../adapter/devices/choice.ts";
 
 /** Why a stack that was started without disk faults in its plan cannot take one. */
 export const NO_DEVICES: MissingDevices = {

@@ -6,7 +6,7 @@ import { type FileHandle, open, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { execa } from "execa";
 import { pause } from "../../../bed/process/deadline.ts";
-import { filesBelow } from "../../adapter/devices/files.ts";
+import { filesBelow } from "../../../servers/adapter/devices/files.ts";
 
 const BLOCK = Buffer.alloc(4_096, 1);
 /** `fallocate` leaves a few blocks at most. If this many writes succeed, it has not worked. */

@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import type { NativeFile } from "../../../../node/ports/process-file.ts";
 import { CONTAINER_LOG } from "../../../bed/compose/agent-protocol.ts";
-import type { AdapterOptions } from "../../adapter/adapter.ts";
+import type { AdapterOptions } from "../../../servers/adapter/adapter.ts";
 import { guestAddressOf } from "../../compose-guest/manifest/layout.ts";
 import { programOf } from "../guests/guest.ts";
 import { nativeFileOf } from "../guests/native/host-file.ts";

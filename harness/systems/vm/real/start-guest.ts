@@ -14,7 +14,7 @@ import { guestStarts } from "../../../check/native/guest-starts.ts";
 import { blocksOfVolumes, type GuestVolume } from "../../../check/native/volume-blocks.ts";
 import type { FieldsOf } from "../../../record/events.ts";
 import type { ClusterSpec, Rig } from "../../../rig/rig.ts";
-import { installedVersion } from "../../adapter/programs.ts";
+import { installedVersion } from "../../../servers/adapter/programs.ts";
 import { isNative, programOf } from "../guests/guest.ts";
 import { requireCheckpointTools } from "../guests/image/checkpoints.ts";
 import { accelerator } from "../guests/image/qemu.ts";

@@ -12,7 +12,7 @@ import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import {
   entrancesOf,
   startersOf,
-} from "../../../../harness/systems/external/entrances/starters.ts";
+} from "../../../../harness/servers/external/entrances/starters.ts";
 
 const dir = t.testdir({
   docker: `#!/bin/sh\ncase "$*" in *" example/pulled") echo '{"ExposedPorts":{"53/udp":{},"7070/tcp":{}}}';; *) exit 1;; esac\n`,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../../chaos/cli/program.ts";
 import { readStack } from "../../../../harness/docker/file/stack.ts";
-import { parseClientUrl } from "../../../../harness/systems/external/protocols/client-url.ts";
+import { parseClientUrl } from "../../../../harness/servers/protocols/client-url.ts";
 import { topologyOf } from "../../../../harness/systems/stack/setup/topology.ts";
 import { inShell } from "../../../chaos/cli/here.ts";
 import { skipWithoutDocker as skip } from "../../../support/docker.ts";

@@ -75,7 +75,7 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
     ],
     beyondPlans: {
       why: "The simulator runs no adapters",
-      suite: "suites/harness/slow/adapter/refusals.test.ts",
+      suite: "suites/harness/servers/slow/adapter/refusals.test.ts",
     },
   },
   {
@@ -83,7 +83,7 @@ export const HARNESS_MUTATIONS: readonly Mutation[] = [
     rule: "history",
     edits: [
       {
-        file: "harness/systems/external/protocols/postgres.ts",
+        file: "harness/servers/protocols/postgres.ts",
         find: "|57P03|",
         replace: "|57P0.|",
       },

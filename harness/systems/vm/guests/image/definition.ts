@@ -9,9 +9,9 @@
 import { basename } from "node:path";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
+import type { ClientUrl } from "../../../../servers/protocols/client-url.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
-import type { ClientUrl } from "../../../external/protocols/client-url.ts";
 import type { ImageGuest } from "../guest.ts";
 import type { HostedProgram } from "../native/contract.ts";
 import { NATIVE_EXCEPTIONS, recordedNative } from "../native/definition.ts";

@@ -1,7 +1,7 @@
 /** The QEMU commands that copy an image onto the mirrored volume and boot from it. */
 import { accessSync, constants, statSync } from "node:fs";
 import { VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
-import type { Requirements } from "../../../adapter/adapter.ts";
+import type { Requirements } from "../../../../servers/adapter/adapter.ts";
 import type { GuestNode } from "../native/contract.ts";
 import type { Image } from "./header.ts";
 

@@ -3,8 +3,8 @@
  * runs on the mirrored disk. A file given with `--guest` exports a `GuestFile`.
  */
 import type { NativeFile } from "../../../../../node/ports/process-file.ts";
+import type { AdapterOptions, Requirements } from "../../../../servers/adapter/adapter.ts";
 import type { Address, Client } from "../../../../workload/contract.ts";
-import type { AdapterOptions, Requirements } from "../../../adapter/adapter.ts";
 
 /** How a host runs the program. See docs/guides/guests.md. */
 export interface NativeProgram {

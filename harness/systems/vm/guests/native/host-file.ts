@@ -8,9 +8,9 @@ import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
 import type { NativeFile } from "../../../../../node/ports/process-file.ts";
 import { requireMountTools, withSystemFolders } from "../../../../bed/process/mount-tools.ts";
 import type { StartContext } from "../../../../rig/definition.ts";
+import type { AdapterOptions } from "../../../../servers/adapter/adapter.ts";
+import { installedVersion, pathOf } from "../../../../servers/adapter/programs.ts";
 import { HarnessError, messageOf } from "../../../../support/errors.ts";
-import type { AdapterOptions } from "../../../adapter/adapter.ts";
-import { installedVersion, pathOf } from "../../../adapter/programs.ts";
 import type { GuestNode, HostedProgram } from "./contract.ts";
 import { requireIsolationTools } from "./isolation-tools.ts";
 

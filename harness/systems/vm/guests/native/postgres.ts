@@ -2,9 +2,10 @@
  * Defines `--guest postgres`: one unmodified PostgreSQL server with its default durability
  * settings, which the active host runs on the mirrored disk.
  */
-import { postgres as protocol } from "../../../external/protocols/postgres.ts";
-import { guestClientOf } from "../../../external/protocols/registry.ts";
-import { postgres as replicated } from "../../../postgres/postgres.ts";
+
+import { postgres as replicated } from "../../../../servers/built-in/postgres/postgres.ts";
+import { postgres as protocol } from "../../../../servers/protocols/postgres.ts";
+import { guestClientOf } from "../../../../servers/protocols/registry.ts";
 import type { ProgramGuest } from "../guest.ts";
 import { defineNative } from "./definition.ts";
 

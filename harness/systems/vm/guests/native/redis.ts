@@ -2,8 +2,8 @@
  * Defines `--guest redis`: one unmodified Redis server with an append-only file, which the active
  * host runs on the mirrored disk.
  */
-import { redis as protocol } from "../../../external/protocols/redis.ts";
-import { guestClientOf } from "../../../external/protocols/registry.ts";
+import { redis as protocol } from "../../../../servers/protocols/redis.ts";
+import { guestClientOf } from "../../../../servers/protocols/registry.ts";
 import type { ProgramGuest } from "../guest.ts";
 import { defineNative } from "./definition.ts";
 

@@ -3,8 +3,8 @@
  * file has the URL in its field `client`, and a VM image in its option `client`.
  */
 import { fileURLToPath } from "node:url";
-import { type ClientUrl, parseClientUrl } from "../../../external/protocols/client-url.ts";
-import { PROTOCOLS } from "../../../external/protocols/registry.ts";
+import { type ClientUrl, parseClientUrl } from "../../../../servers/protocols/client-url.ts";
+import { PROTOCOLS } from "../../../../servers/protocols/registry.ts";
 import type { GuestDefinition } from "../guest.ts";
 import type { HostedProgram } from "./contract.ts";
 

@@ -3,9 +3,9 @@
  * reads the login from that process's environment, so that no password is stored in the plan.
  */
 import { readFileSync } from "node:fs";
+import type { Protocol } from "../../../../servers/protocols/contract.ts";
+import { PROTOCOLS } from "../../../../servers/protocols/registry.ts";
 import type { ClientDriver } from "../../../../workload/contract.ts";
-import type { Protocol } from "../../../external/protocols/contract.ts";
-import { PROTOCOLS } from "../../../external/protocols/registry.ts";
 
 interface Url {
   readonly scheme: string;
