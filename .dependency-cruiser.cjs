@@ -52,7 +52,7 @@ module.exports = {
     },
     {
       name: "systems-know-no-other-system",
-      comment: "What the pair and the pool share is in harness/systems/vm.",
+      comment: "What the pair and the pool share is in harness/vm.",
       severity: "error",
       from: { path: "^harness/systems/(pair|pool|vm|adapter)/" },
       to: { path: "^harness/systems/(pair|pool)/", pathNot: "^harness/systems/$1/" },

@@ -22,7 +22,7 @@ RUN if [ -f package-lock.json ]; then npm run build; fi \
 
 FROM ${EMULATOR_BASE:-node:24-slim} AS emulator
 ARG EMULATOR_BASE
-COPY --from=build /app/dist/harness/systems/compose-guest/scripts/vm/collect.sh /
+COPY --from=build /app/dist/harness/guests/compose/scripts/vm/collect.sh /
 RUN mkdir /vm && if [ -n "$EMULATOR_BASE" ]; then bash /collect.sh /vm; fi
 
 FROM node:24-slim
@@ -40,7 +40,7 @@ COPY --from=build /app/dist /app/dist
 RUN printf '#!/bin/sh\nexec node /app/dist/bin/harness/cli.js "$@"\n' > /usr/local/bin/faultline \
  && printf '#!/bin/sh\nexec node /app/dist/bin/compose-agent.js "$@"\n' > /usr/local/bin/faultline-agent \
  && chmod 755 /usr/local/bin/faultline /usr/local/bin/faultline-agent \
- && install /app/dist/harness/systems/compose-guest/scripts/enter.sh /usr/local/bin/in-member \
+ && install /app/dist/harness/guests/compose/scripts/enter.sh /usr/local/bin/in-member \
  && install -d -o node -g node -m 700 /state /data/a /data/b /data/q1 /data/q2 /data/storage /data/dr
 USER node
 WORKDIR /tmp

@@ -27,7 +27,7 @@ import { FORWARDERS } from "./entry-points.mjs";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
 const ASSETS = [
-  { folder: "harness/systems/compose-guest", name: /\.sh$/ },
+  { folder: "harness/guests/compose", name: /\.sh$/ },
   { folder: "node/guests", name: /\.wasm$/ },
   { folder: "chaos/scenarios", name: /\.(json|yaml)$/ },
   { folder: "reports/html/assets", name: /\.(css|js)$/ },

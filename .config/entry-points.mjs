@@ -5,7 +5,7 @@
  */
 import { posix } from "node:path";
 
-const GUEST = "harness/systems/compose-guest";
+const GUEST = "harness/guests/compose";
 const CHECK = `${GUEST}/check/main.js`;
 const SET_UP = `${GUEST}/scripts/set-up.sh`;
 const HOST = `${GUEST}/scripts/host.sh`;
@@ -15,6 +15,12 @@ const ENTRY_POINTS = {
   "bin/entry/check.js": CHECK,
   "bin/entry/set-up.sh": SET_UP,
   "bin/entry/host.sh": HOST,
+  // Release 0.10.0.
+  "harness/systems/compose-guest/check/main.js": CHECK,
+  "harness/systems/compose-guest/scripts/set-up.sh": SET_UP,
+  "harness/systems/compose-guest/scripts/host.sh": HOST,
+  // Release 0.9.0 and earlier.
+  "harness/systems/vm/guests/service/check/main.js": `${GUEST}/check/outdated.js`,
 };
 
 function forwarderOf(path, program) {

@@ -1,8 +1,8 @@
 /** The package's public API, for users' own test suites and adapters (docs/guides/suites.md). */
 
+import { loadGuest } from "../harness/guests/registry.ts";
 import { usesContainers } from "../harness/record/beds.ts";
 import { bedFor, loadSystem } from "../harness/systems/registry.ts";
-import { loadGuest } from "../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../harness/workload/registry.ts";
 import { openCluster } from "./run/suite/cluster.ts";
 import type { Cluster, PairCluster } from "./run/suite/contract.ts";
@@ -20,6 +20,11 @@ export type { IsolationLevel } from "../harness/check/transactions/anomalies.ts"
 export { bankChecker } from "../harness/check/transactions/bank.ts";
 export { listAppendChecker } from "../harness/check/transactions/list-append.ts";
 export { setChecker } from "../harness/check/transactions/set.ts";
+export type {
+  GuestFile,
+  GuestNode,
+  NativeGuest,
+} from "../harness/guests/native/contract.ts";
 export type { BedName } from "../harness/record/beds.ts";
 export type { CheckCode } from "../harness/record/check-codes.ts";
 export type { DivergenceOverTime } from "../harness/record/divergence.ts";
@@ -82,11 +87,6 @@ export { redisSentinel } from "../harness/servers/built-in/redis-sentinel.ts";
 export type { ProtocolClient, ServedBy } from "../harness/servers/protocols/contract.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export type {
-  GuestFile,
-  GuestNode,
-  NativeGuest,
-} from "../harness/systems/vm/guests/native/contract.ts";
-export type {
   Call,
   Client,
   ClientState,
@@ -132,7 +132,7 @@ export type {
   WorkloadName,
 } from "./run/suite/names.ts";
 
-import { isComposeGuest } from "../harness/systems/compose-guest/read/name.ts";
+import { isComposeGuest } from "../harness/guests/compose/read/name.ts";
 
 export type { ClusterOptions } from "./run/suite/options.ts";
 

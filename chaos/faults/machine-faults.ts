@@ -11,7 +11,7 @@ import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
-import { vmOfView } from "../../harness/systems/vm/vm-view.ts";
+import { vmOfView } from "../../harness/vm/vm-view.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { endsOf, powerCycle, returnOf } from "./process-end.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { Rig } from "../../harness/rig/rig.ts";
-import { wholeRig } from "../../harness/systems/vm/vm-view.ts";
+import { wholeRig } from "../../harness/vm/vm-view.ts";
 
 /** @returns a lookup of the mutable list of faults on a link or host in a run, newest last */
 export function createOverlaps<Hold>(): (held: string, rig: Rig) => Hold[] {

@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { wholeRig } from "../../harness/systems/vm/vm-view.ts";
+import { wholeRig } from "../../harness/vm/vm-view.ts";
 import type { Proof } from "./fault.ts";
 import { createOverlaps, isRandomRun, letGo } from "./overlaps.ts";
 

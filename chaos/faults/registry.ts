@@ -10,7 +10,7 @@ import {
   type RigWith,
 } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { onVm } from "../../harness/systems/vm/vm-view.ts";
+import { onVm } from "../../harness/vm/vm-view.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
 import type { Column } from "./column.ts";
 import { replaceHost } from "./container-faults.ts";

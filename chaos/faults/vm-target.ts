@@ -2,7 +2,7 @@
 
 import type { Topology } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { indexOfVm } from "../../harness/vm/vm-view.ts";
 import type { Fault } from "./fault.ts";
 
 /** A fault or an operator command. Without `vm` it hits a host or link, whichever VM is named. */

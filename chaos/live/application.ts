@@ -3,10 +3,10 @@
  * and with a request file the cluster measures its downtime.
  */
 
+import { applicationSiteOf } from "../../harness/guests/compose/project/application.ts";
+import { configuredGuestOf } from "../../harness/guests/registry.ts";
 import type { SystemSession } from "../../harness/rig/connection.ts";
 import type { ClusterSpec, RealRig, SiteName } from "../../harness/rig/rig.ts";
-import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
-import { configuredGuestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { guestEndpoint, KV_CLIENT } from "../../harness/workload/clients/guest-endpoint.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
 import { invariant } from "../../node/core/invariant.ts";

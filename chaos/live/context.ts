@@ -2,8 +2,9 @@
  * What request handlers and the status code can use of a live cluster: one that `faultline up`
  * keeps running. `ClusterService` implements it.
  */
+
+import type { GuestDefinition } from "../../harness/guests/guest.ts";
 import type { RealRig } from "../../harness/rig/rig.ts";
-import type { GuestDefinition } from "../../harness/systems/vm/guests/guest.ts";
 import type { Level } from "../plan/system.ts";
 import type { HandFaults } from "../run/timeline/by-hand.ts";
 import type { MachineLog } from "./alerts/machine-log.ts";

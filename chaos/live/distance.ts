@@ -8,7 +8,7 @@ import { rttOfMiles } from "../../harness/record/fibre.ts";
 import type { Topology } from "../../harness/rig/rig.ts";
 import { assumedDistance, siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
+import { vmsOfRig } from "../../harness/vm/vm-view.ts";
 import type { Distance } from "../../reports/console/view.ts";
 import { refusalOf } from "../plan/sites.ts";
 import type { LiveContext } from "./context.ts";

@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { guestOf } from "../../harness/guests/registry.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import {
   isReal,
@@ -14,7 +15,6 @@ import {
   saveDisks,
 } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";

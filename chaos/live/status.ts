@@ -7,7 +7,7 @@ import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
-import { onVm, vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
+import { onVm, vmsOfRig } from "../../harness/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { stateName } from "../../reports/trace/columns.ts";
 import { alertsOf } from "./alerts/alerts.ts";

@@ -10,20 +10,16 @@ import { join, resolve } from "node:path";
 import * as v from "valibot";
 import { HEALTH_FILE } from "../../harness/bed/compose/layout.ts";
 import { requirePosix } from "../../harness/bed/local/requirements.ts";
+import { configuredGuestOf } from "../../harness/guests/registry.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { type ClusterSpec, isReal, type RealRig, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
-import { configuredGuestOf } from "../../harness/systems/vm/guests/registry.ts";
-import {
-  lockDataFolder,
-  storedVmCount,
-  storedVolume,
-} from "../../harness/systems/vm/real/stored-data.ts";
-import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
-import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
+import { lockDataFolder, storedVmCount, storedVolume } from "../../harness/vm/real/stored-data.ts";
+import { indexOfVm } from "../../harness/vm/vm-view.ts";
+import { vmNamesOf } from "../../harness/vm/vms.ts";
 import { STALE_LAG_MS } from "../../node/core/dr/site.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { plainHosts } from "../../reports/trace/columns.ts";

@@ -1,19 +1,17 @@
 /** Checks that a plan fits the application around a protected compose service. */
-import type { Address } from "../../harness/rig/connection.ts";
-import type { ClusterSpec } from "../../harness/rig/rig.ts";
-import { planPorts } from "../../harness/systems/compose-guest/plan/ports.ts";
+
+import { planPorts } from "../../harness/guests/compose/plan/ports.ts";
 import {
   APPLICATION_OPTIONS,
   applicationOf,
   applicationSiteOf,
   requireOrigin,
   servicesBeside,
-} from "../../harness/systems/compose-guest/project/application.ts";
-import {
-  type ComposeGuest,
-  chooseMembers,
-} from "../../harness/systems/compose-guest/read/members.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+} from "../../harness/guests/compose/project/application.ts";
+import { type ComposeGuest, chooseMembers } from "../../harness/guests/compose/read/members.ts";
+import { guestOf } from "../../harness/guests/registry.ts";
+import type { Address } from "../../harness/rig/connection.ts";
+import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { CLUSTER_HOST } from "../../harness/workload/clients/http.ts";
 import { originsOf, traitsOf } from "../../harness/workload/traits.ts";
 import { flagToLeave, sitesTakenBy } from "./lost-sites.ts";

@@ -4,12 +4,12 @@
  * such as `--max-downtime`.
  */
 
+import { isNative } from "../../harness/guests/guest.ts";
+import { guestAtLevel, guestOf } from "../../harness/guests/registry.ts";
+import { requireFeatures } from "../../harness/guests/support.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
-import { isNative } from "../../harness/systems/vm/guests/guest.ts";
-import { guestAtLevel, guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { limitFor } from "./expectations-schema.ts";
 import { withLoad } from "./load.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";

@@ -6,6 +6,8 @@
 
 import { getHeapStatistics } from "node:v8";
 import * as v from "valibot";
+import { applicationSiteOf } from "../../harness/guests/compose/project/application.ts";
+import { configuredGuestOf, guestOf } from "../../harness/guests/registry.ts";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
 import type { SystemFlags } from "../../harness/rig/definition.ts";
 import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
@@ -14,9 +16,7 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { MIB } from "../../harness/support/input/text-file.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
-import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { hostedGuestOf, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
-import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { bank } from "../../harness/workload/builtin/bank.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";

@@ -6,12 +6,12 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { CHECKERS } from "../../harness/check/registry.ts";
+import { guestOf, requireGuestLoaded } from "../../harness/guests/registry.ts";
 import { isFields } from "../../harness/record/parse.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { bedsOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
-import { guestOf, requireGuestLoaded } from "../../harness/systems/vm/guests/registry.ts";
-import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { indexOfVm } from "../../harness/vm/vm-view.ts";
 import { WORKLOADS } from "../../harness/workload/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { FAULTS, isSilentOnDisk } from "../faults/registry.ts";

@@ -6,19 +6,19 @@
 
 import * as v from "valibot";
 import { CHECKERS, checkerOf } from "../../harness/check/registry.ts";
-import type { SystemDefinition } from "../../harness/rig/definition.ts";
-import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
-import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
-import { HarnessError } from "../../harness/support/errors.ts";
-import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
-import { programOf } from "../../harness/systems/vm/guests/guest.ts";
+import { programOf } from "../../harness/guests/guest.ts";
 import {
   type GuestChoice,
   guestAtLevel,
   guestOf,
   type LevelChoice,
   requireGuestLoaded,
-} from "../../harness/systems/vm/guests/registry.ts";
+} from "../../harness/guests/registry.ts";
+import type { SystemDefinition } from "../../harness/rig/definition.ts";
+import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
+import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { faultOf } from "../faults/registry.ts";
 import type { Expectations } from "./expectations-schema.ts";
 import { parseOptions } from "./problems.ts";

@@ -5,20 +5,16 @@
 
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
+import { applicationSiteOf } from "../../harness/guests/compose/project/application.ts";
+import { moduleOf } from "../../harness/guests/guest.ts";
+import { guestAtLevel, guestOf, type LevelChoice } from "../../harness/guests/registry.ts";
+import { requireFeatures } from "../../harness/guests/support.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
-import { applicationSiteOf } from "../../harness/systems/compose-guest/project/application.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
-import { moduleOf } from "../../harness/systems/vm/guests/guest.ts";
-import {
-  guestAtLevel,
-  guestOf,
-  type LevelChoice,
-} from "../../harness/systems/vm/guests/registry.ts";
-import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
 import { SMALL_BLOCKS_MAX, VOLUME_BLOCKS_MAX } from "../../node/core/units.ts";

@@ -6,7 +6,7 @@ import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { valueOrMapping, wholeNumber } from "../../harness/support/input/quantities.ts";
-import { vmsOf } from "../../harness/systems/vm/vms.ts";
+import { vmsOf } from "../../harness/vm/vms.ts";
 import { needsOf, Reservations } from "../../node/core/admission/reservations.ts";
 import { levelSchema } from "./steps.ts";
 

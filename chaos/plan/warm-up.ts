@@ -1,7 +1,7 @@
+import { isCheckpointed } from "../../harness/guests/registry.ts";
 import { TIMEOUT_MS } from "../../harness/rig/connection.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { failoverMsOf } from "../../harness/systems/registry.ts";
-import { isCheckpointed } from "../../harness/systems/vm/guests/registry.ts";
 import { startsApplication } from "./application.ts";
 
 /**

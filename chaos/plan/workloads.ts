@@ -6,11 +6,12 @@
  * The probe is a client that writes at a fixed rate to measure downtime. `calm` is the baseline
  * phase before the first fault, and `swarm` marks a random plan.
  */
+
+import { guestAtLevel, type LevelChoice } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Burst } from "../../harness/rig/client.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
-import { guestAtLevel, type LevelChoice } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { workloadOf } from "../../harness/workload/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";

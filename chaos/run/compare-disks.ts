@@ -13,7 +13,7 @@ import { has, type Rig } from "../../harness/rig/rig.ts";
 import type { MirrorStates } from "../../harness/rig/states.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
-import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
+import { eachVm, vmOfView } from "../../harness/vm/vm-view.ts";
 import { findWorkload } from "../../harness/workload/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 

@@ -4,14 +4,14 @@
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isNative } from "../../harness/guests/guest.ts";
+import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
 import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
-import { isNative } from "../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 
 /** A run's folder. It is written incrementally and stays readable however the run ends. */

@@ -8,14 +8,14 @@
  */
 
 import { rmSync } from "node:fs";
+import { isNative } from "../../harness/guests/guest.ts";
+import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type MachineWatch, watchMachine } from "../../harness/support/machine.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
-import { isNative } from "../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";

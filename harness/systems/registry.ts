@@ -8,6 +8,9 @@
 import { resolve } from "node:path";
 import { composePaths, isComposeFile } from "../docker/file/config.ts";
 import { readStack } from "../docker/file/stack.ts";
+import { withSiteFlags } from "../guests/compose/project/application.ts";
+import { isComposeGuest } from "../guests/compose/read/name.ts";
+import { guestOf, requireGuestBed, requireGuestLoaded } from "../guests/registry.ts";
 import { BEDS, type BedName, isSimulated, usesRealSites } from "../record/beds.ts";
 import type {
   StartContext,
@@ -29,12 +32,9 @@ import { HarnessError } from "../support/errors.ts";
 import { joinSystem, splitSystem } from "../support/system-flags.ts";
 import { UsageError } from "../support/usage-error.ts";
 import { isModulePath } from "../support/user-module.ts";
-import { withSiteFlags } from "./compose-guest/project/application.ts";
-import { isComposeGuest } from "./compose-guest/read/name.ts";
 import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";
 import { defineStack, recordedStack } from "./stack/definition.ts";
-import { guestOf, requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
 
 export const SYSTEMS: readonly SystemDefinition[] = [
   pair,

@@ -1,7 +1,7 @@
 /**
  * Entry point of the process that runs a workload's clients. It is a separate process because
  * spawning blocks the harness for tens of milliseconds, which would look like downtime.
- * harness/systems/vm/real/workload-process.ts starts it.
+ * harness/vm/real/workload-process.ts starts it.
  *
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
  * `drain <deadline>` or `finish <deadline>` (run clock, microseconds). EOF means that the harness is

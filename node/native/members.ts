@@ -1,6 +1,6 @@
 /**
  * Follows the supervisor of a compose guest through one boot, and turns its reports into events.
- * harness/systems/compose-guest/README.md lists the reports.
+ * harness/guests/compose/README.md lists the reports.
  */
 import type { Report } from "./supervisor.ts";
 

@@ -5,9 +5,9 @@
  */
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { GUEST_FILES, GUESTS } from "../../harness/guests/registry.ts";
 import { builtFile } from "../../harness/support/package-paths.ts";
 import { bedsOf, SYSTEMS } from "../../harness/systems/registry.ts";
-import { GUEST_FILES, GUESTS } from "../../harness/systems/vm/guests/registry.ts";
 
 /** Even loading a compose service needs Docker, so service-application.test.ts has its table. */
 const ALL_GUESTS = [...GUESTS, ...GUEST_FILES].filter(({ kind }) => kind !== "service");

@@ -6,7 +6,7 @@ import {
   type ComposeGuest,
   chooseMembers,
   type Member,
-} from "../../harness/systems/compose-guest/read/members.ts";
+} from "../../harness/guests/compose/read/members.ts";
 
 export type Image = Partial<ImageConfig>;
 

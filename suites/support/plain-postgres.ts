@@ -6,8 +6,8 @@ import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { nativeFileOf } from "../../harness/systems/vm/guests/native/host-file.ts";
-import { postgres } from "../../harness/systems/vm/guests/native/postgres.ts";
+import { nativeFileOf } from "../../harness/guests/native/host-file.ts";
+import { postgres } from "../../harness/guests/native/postgres.ts";
 import { claimPort, untilReady } from "../../node/native/readiness.ts";
 import type { Endpoint, NativeFile } from "../../node/ports/process-file.ts";
 

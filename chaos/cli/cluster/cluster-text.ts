@@ -3,12 +3,12 @@
  * `status.pool` is set if the hosts restart VMs from shared storage instead of mirroring them.
  */
 
+import { clientCommandOf, type GuestDefinition } from "../../../harness/guests/guest.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { factText } from "../../../reports/model/fact.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";

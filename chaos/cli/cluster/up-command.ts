@@ -1,10 +1,10 @@
 /** `faultline up`: prints how to use the cluster, then its status until it stops. */
 
+import { isNative } from "../../../harness/guests/guest.ts";
+import { guestOf, loadGuest } from "../../../harness/guests/registry.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
-import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { withCommandsAt } from "../../live/commands.ts";

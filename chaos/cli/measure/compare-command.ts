@@ -5,9 +5,9 @@
 
 import { join } from "node:path";
 import { EXIT_STATUS, worstVerdict } from "../../../harness/check/verdict.ts";
+import { loadGuest } from "../../../harness/guests/registry.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
-import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { renderCompareText } from "../../../reports/compare/text.ts";
 import {

@@ -6,6 +6,7 @@
 
 import { join, resolve } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { guestOf, loadGuest, requireGuestBed } from "../../../harness/guests/registry.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
@@ -16,11 +17,6 @@ import {
   loadSystem,
   starterOf,
 } from "../../../harness/systems/registry.ts";
-import {
-  guestOf,
-  loadGuest,
-  requireGuestBed,
-} from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { isAnswered } from "../../../reports/limits/direct-answer.ts";
 import { ofMirror } from "../../../reports/limits/objective.ts";

@@ -5,8 +5,8 @@
 
 import { resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
+import { joinGuest, splitGuest } from "../../../harness/guests/compose/read/name.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { joinGuest, splitGuest } from "../../../harness/systems/compose-guest/read/name.ts";
 import { SETTINGS, type Setting } from "../../plan/settings.ts";
 import { parseFlag } from "./values.ts";
 

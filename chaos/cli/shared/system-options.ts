@@ -42,7 +42,7 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
       "Only the pair and the pool have levels.",
     );
   if (!isQualified) return;
-  const { isComposeGuest } = await import("../../../harness/systems/compose-guest/read/name.ts");
+  const { isComposeGuest } = await import("../../../harness/guests/compose/read/name.ts");
   if (system === undefined && isComposeGuest(given.guest ?? ""))
     return qualifyApplication(command, given);
   if (system === undefined || stack === undefined) {

@@ -3,12 +3,12 @@
  * compose file it prints cells instead: the generated scenarios, each of one fault on one service.
  */
 import { CHECKERS } from "../../../harness/check/registry.ts";
+import type { GuestDefinition } from "../../../harness/guests/guest.ts";
+import { GUEST_FILES, GUESTS } from "../../../harness/guests/registry.ts";
+import { FEATURES, levelsOf } from "../../../harness/guests/support.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
-import type { GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
-import { GUEST_FILES, GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
-import { FEATURES, levelsOf } from "../../../harness/systems/vm/guests/support.ts";
 import { FILE_WORKLOAD, HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import { wrap } from "../../../reports/support/screen.ts";

@@ -6,11 +6,11 @@
 
 import { readFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
+import { guestOf } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
 import { givenIn, wordsOf } from "../../plan/settings.ts";
 import { Campaign, type CampaignScope, coveragePointsOf } from "./campaign.ts";

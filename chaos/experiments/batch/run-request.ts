@@ -5,6 +5,8 @@
 
 import { resolve } from "node:path";
 import { roundTripsOf, surveySites } from "../../../harness/bed/ssh/survey.ts";
+import { isComposeGuest } from "../../../harness/guests/compose/read/name.ts";
+import { guestOf, loadGuest } from "../../../harness/guests/registry.ts";
 import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { scenarioNameOf } from "../../../harness/record/variation.ts";
@@ -12,14 +14,12 @@ import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { nearestFolder } from "../../../harness/support/nearest-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isComposeGuest } from "../../../harness/systems/compose-guest/read/name.ts";
 import {
   expandSystemFlags,
   loadSystem,
   requireLoaded,
   systemOf,
 } from "../../../harness/systems/registry.ts";
-import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { SkippedScenario } from "../../../reports/ci/summary.ts";
 import { applyGates } from "../../plan/apply-settings.ts";

@@ -9,6 +9,8 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { RoundTrips } from "../../../harness/bed/ssh/survey.ts";
+import { isNative } from "../../../harness/guests/guest.ts";
+import { guestOf, requireGuestBed } from "../../../harness/guests/registry.ts";
 import {
   isSimulated,
   usesChildProcesses,
@@ -23,8 +25,6 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
-import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   applyGates,
   applyToRandomPlan,

@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";
+import { loadGuest } from "../../../harness/guests/registry.ts";
 import { pinThread } from "../../../harness/support/core-sets.ts";
 import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";
-import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { JobAnswer, JobRequest, JobSetting } from "./jobs.ts";
 import { planRunner } from "./plan-runs.ts";

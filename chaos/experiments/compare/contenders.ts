@@ -4,6 +4,8 @@
  * entrant is a contender that the user chose, with its scenario.
  */
 
+import { programOf } from "../../../harness/guests/guest.ts";
+import { guestOf, requireGuestBed } from "../../../harness/guests/registry.ts";
 import type { Contender } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -16,8 +18,6 @@ import {
   SYSTEMS,
   systemOf,
 } from "../../../harness/systems/registry.ts";
-import { programOf } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { span } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { BedName } from "../../plan/choices.ts";

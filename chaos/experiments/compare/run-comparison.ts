@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { median } from "../../../harness/check/stats.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
@@ -11,7 +12,6 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
 import {
   type ComparedSystem,

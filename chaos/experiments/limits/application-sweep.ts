@@ -1,7 +1,7 @@
 /** Measures all points of a whole application on one cluster, so that its stack starts only once. */
 
 import { join } from "node:path";
-import { applicationSiteOf } from "../../../harness/systems/compose-guest/project/application.ts";
+import { applicationSiteOf } from "../../../harness/guests/compose/project/application.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { saveSweep } from "./folder.ts";
 import type { PointJob } from "./measurement/run-point.ts";

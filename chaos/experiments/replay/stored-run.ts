@@ -6,16 +6,12 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import * as v from "valibot";
+import { guestOf, loadGuest, requireGuestLoaded } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { checkSchema } from "../../../harness/record/verdict-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import {
-  guestOf,
-  loadGuest,
-  requireGuestLoaded,
-} from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";

@@ -8,7 +8,7 @@ import { percentile } from "../../../harness/check/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import { vmsOfRig } from "../../../harness/systems/vm/vm-view.ts";
+import { vmsOfRig } from "../../../harness/vm/vm-view.ts";
 import type {
   Action,
   Alert,

@@ -6,12 +6,12 @@
  * recovery, and writes to one row would queue for its lock.
  */
 
+import { configuredGuestOf } from "../../../harness/guests/registry.ts";
 import type { Endpoint, SystemSession } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, RealRig, Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { operationsOfSystem } from "../../../harness/systems/registry.ts";
-import { configuredGuestOf } from "../../../harness/systems/vm/guests/registry.ts";
-import { vmsOfRig } from "../../../harness/systems/vm/vm-view.ts";
+import { vmsOfRig } from "../../../harness/vm/vm-view.ts";
 import {
   DRIVER_PACE,
   operationsOfClient,

@@ -4,7 +4,7 @@
  * hosts restart VMs from shared storage, in order of priority.
  */
 
-import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
+import { clientCommandOf, type GuestDefinition } from "../../../harness/guests/guest.ts";
 import type { Action, State, VmItem } from "../../../reports/console/view.ts";
 import { isServing } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";

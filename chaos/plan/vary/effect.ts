@@ -1,10 +1,11 @@
 /** Refuses a varied setting that cannot change a run. Its flat curve would read as a result. */
+
+import { isNative } from "../../../harness/guests/guest.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
+import { FEATURES } from "../../../harness/guests/support.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
-import { FEATURES } from "../../../harness/systems/vm/guests/support.ts";
 import type { Plan } from "../plan.ts";
 import { withValues } from "./cell-plans.ts";
 import type { Cell } from "./grid.ts";

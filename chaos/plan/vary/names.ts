@@ -1,9 +1,10 @@
 /** Lists the settings that a scenario can vary, and finds the one that a name means. */
+
+import { programOf } from "../../../harness/guests/guest.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
 import { isFields } from "../../../harness/record/parse.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { programOf } from "../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import { faultOf } from "../../faults/registry.ts";

@@ -13,13 +13,10 @@ import {
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { behindPublished, type Stack } from "../../../harness/docker/file/stack.ts";
 import type { RunProject } from "../../../harness/docker/project.ts";
+import { nodesBefore, requireOrigin } from "../../../harness/guests/compose/project/application.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
-import {
-  nodesBefore,
-  requireOrigin,
-} from "../../../harness/systems/compose-guest/project/application.ts";
 import type { WorkerCalls } from "./protocol.ts";
 
 const POLL_MS = 25;

@@ -2,9 +2,9 @@
 import { createInterface } from "node:readline";
 import { PROJECT_LABEL } from "../../../harness/docker/leftovers.ts";
 import type { Origin, RunProject } from "../../../harness/docker/project.ts";
+import { handOverName } from "../../../harness/guests/compose/project/hand-over.ts";
+import { SETUP } from "../../../harness/guests/compose/read/shipped.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { handOverName } from "../../../harness/systems/compose-guest/project/hand-over.ts";
-import { SETUP } from "../../../harness/systems/compose-guest/read/shipped.ts";
 
 const SERVICE_LABEL = "com.docker.compose.service";
 const LOG_LINES = 12;

@@ -21,32 +21,32 @@ import { isolate } from "../../../harness/docker/isolation.ts";
 import { removeAbandoned } from "../../../harness/docker/leftovers.ts";
 import { type Origin, RunProject } from "../../../harness/docker/project.ts";
 import { engineHas } from "../../../harness/docker/transfer.ts";
-import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import type { FieldsOf } from "../../../harness/record/events.ts";
-import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { notesOnUnusedSettings } from "../../../harness/systems/compose-guest/plan/launch.ts";
-import { notesOnOverlaps } from "../../../harness/systems/compose-guest/plan/mounts.ts";
-import { type PortPlan, planPorts } from "../../../harness/systems/compose-guest/plan/ports.ts";
+import { notesOnUnusedSettings } from "../../../harness/guests/compose/plan/launch.ts";
+import { notesOnOverlaps } from "../../../harness/guests/compose/plan/mounts.ts";
+import { type PortPlan, planPorts } from "../../../harness/guests/compose/plan/ports.ts";
 import {
   applicationOf,
   applicationSiteOf,
   limitsOfApplication,
   servicesBeside,
-} from "../../../harness/systems/compose-guest/project/application.ts";
-import { imageSuffixOf } from "../../../harness/systems/compose-guest/project/cluster-file.ts";
-import { ROOTS_VOLUME } from "../../../harness/systems/compose-guest/project/hand-over.ts";
+} from "../../../harness/guests/compose/project/application.ts";
+import { imageSuffixOf } from "../../../harness/guests/compose/project/cluster-file.ts";
+import { ROOTS_VOLUME } from "../../../harness/guests/compose/project/hand-over.ts";
 import {
   applicationRunFile,
   guestRunFile,
-} from "../../../harness/systems/compose-guest/project/run-file.ts";
+} from "../../../harness/guests/compose/project/run-file.ts";
 import {
   type ComposeGuest,
   chooseMembers,
   levelOf,
-} from "../../../harness/systems/compose-guest/read/members.ts";
+} from "../../../harness/guests/compose/read/members.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
+import { notesOnVmOptions } from "../../../harness/guests/service/in-vm.ts";
+import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
+import type { FieldsOf } from "../../../harness/record/events.ts";
+import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
-import { notesOnVmOptions } from "../../../harness/systems/vm/guests/service/in-vm.ts";
 import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
 import { Application } from "./application.ts";
 import { startContainers } from "./cluster-containers.ts";

@@ -14,7 +14,7 @@ import { type SavedDisk, saveDisks } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { vmsInTopology } from "../../../harness/systems/vm/vm-view.ts";
+import { vmsInTopology } from "../../../harness/vm/vm-view.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import { isSilentOnDisk } from "../../faults/registry.ts";
 import { parseOptions } from "../../plan/problems.ts";

@@ -4,11 +4,11 @@
  * handle on the cluster). The checkers verify those reports later.
  */
 
+import { guestOf } from "../../../harness/guests/registry.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { HostView, Rig } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
-import { eachVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
+import { eachVm, vmOfView } from "../../../harness/vm/vm-view.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
 

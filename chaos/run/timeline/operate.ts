@@ -11,7 +11,7 @@ import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import { has, type OperatorCommand, type Rig, type RigWith } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { eachVm, onVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
+import { eachVm, onVm, vmOfView } from "../../../harness/vm/vm-view.ts";
 import type { DrCommand } from "../../../node/core/dr/contract/messages.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
 import { isRandomRun } from "../../faults/overlaps.ts";

@@ -1,16 +1,16 @@
 /** The deadlines of a run, scaled by the latency between hosts and the guest's boot time. */
 
-import type { Micros } from "../../../harness/record/types.ts";
-import type { Geography } from "../../../harness/rig/rig.ts";
-import { timingOf } from "../../../harness/rig/sites.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import { isNative } from "../../../harness/systems/vm/guests/guest.ts";
+import { isNative } from "../../../harness/guests/guest.ts";
 import {
   bootMsOf,
   guestOf,
   isCheckpointed,
   type LevelChoice,
-} from "../../../harness/systems/vm/guests/registry.ts";
+} from "../../../harness/guests/registry.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { Geography } from "../../../harness/rig/rig.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 type Topology = Geography & LevelChoice & Pick<Plan["topology"], "bootDelayMs" | "dr">;

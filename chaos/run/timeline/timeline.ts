@@ -16,7 +16,7 @@ import {
 import type { MirrorStates } from "../../../harness/rig/states.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { onVm } from "../../../harness/systems/vm/vm-view.ts";
+import { onVm } from "../../../harness/vm/vm-view.ts";
 import { markRandomRun } from "../../faults/overlaps.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";

@@ -14,7 +14,7 @@ import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
 import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
-import { vmsOf } from "../../../harness/systems/vm/vms.ts";
+import { vmsOf } from "../../../harness/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withHeal } from "./causes.ts";
 import { starvationIn } from "./disturbances.ts";

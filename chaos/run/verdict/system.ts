@@ -3,10 +3,10 @@
 import { describeTally, tallyFaults } from "../../../harness/check/fault-tally.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
+import { guestOf } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";

@@ -4,9 +4,9 @@
  */
 
 import { topologyOf } from "../../bed/local/address-plan.ts";
+import { nativeFindings } from "../../guests/native/findings.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
-import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { acrossClocks } from "./checks/across-clocks.ts";
 import { checkPair } from "./checks/registry.ts";
 import { siteFindings } from "./checks/site-findings.ts";

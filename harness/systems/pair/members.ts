@@ -9,8 +9,8 @@ import type { Members, Route } from "../../bed/local/address-plan.ts";
 import { RECOVERY_HOST } from "../../record/dr.ts";
 import type { ClusterSpec } from "../../rig/spec.ts";
 import type { Topology } from "../../rig/system.ts";
-import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
-import { vmNamesOf } from "../vm/vms.ts";
+import { pairsOf, route, routesBetween, switchesIn } from "../../vm/routes.ts";
+import { vmNamesOf } from "../../vm/vms.ts";
 
 export const HOSTS = ["a", "b"] as const;
 const SERVICES = { none: [], one: ["q1"], two: ["q1", "q2"] } as const;

@@ -10,7 +10,7 @@ import { ASKED } from "../../check/pair/choices.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { has, type Rig, type RigWith } from "../../rig/rig.ts";
 import type { ConvergeWait, SystemStates, TriggerWait } from "../../rig/states.ts";
-import { eachVm } from "../vm/vm-view.ts";
+import { eachVm } from "../../vm/vm-view.ts";
 import { isPreElected, isUnprotected } from "./pair-state.ts";
 
 /** Time to detect a late bit flip. Under load, all memory is checksummed once a second. */

@@ -9,10 +9,10 @@ import { withoutBackOffs, withoutGuestTime } from "../../check/pool/back-offs.ts
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
 import { checkPoolLiveness, checkRestartBound, poolOutages } from "../../check/pool/liveness.ts";
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
+import { nativeFindings } from "../../guests/native/findings.ts";
+import { bootMsOf } from "../../guests/registry.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
-import { nativeFindings } from "../vm/guests/native/findings.ts";
-import { bootMsOf } from "../vm/guests/registry.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { nativeScenario, randomScenario } from "./random-scenario.ts";

@@ -29,7 +29,7 @@ import { openFileDisk } from "../../bed/local/file-disk.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
-import { storedClusterId, storedFilesIn } from "../vm/real/stored-data.ts";
+import { storedClusterId, storedFilesIn } from "../../vm/real/stored-data.ts";
 import { poolConfigOf } from "./options.ts";
 
 interface Copy {

@@ -13,15 +13,15 @@ import {
 } from "../../../node/core/pool/planner.ts";
 import { defaultPoolTimeout } from "../../../node/core/pool/timing.ts";
 import type { Members } from "../../bed/local/address-plan.ts";
+import { isNative, simulatedTraitsOf } from "../../guests/guest.ts";
+import { guestOf } from "../../guests/registry.ts";
 import { vmName } from "../../record/by-vm.ts";
 import type { ClusterSpec, SiteName } from "../../rig/rig.ts";
 import { assumedDistance } from "../../rig/sites.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { wholeNumber } from "../../support/input/quantities.ts";
-import { isNative, simulatedTraitsOf } from "../vm/guests/guest.ts";
-import { guestOf } from "../vm/guests/registry.ts";
-import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
-import { vmNamesOf } from "../vm/vms.ts";
+import { pairsOf, route, routesBetween, switchesIn } from "../../vm/routes.ts";
+import { vmNamesOf } from "../../vm/vms.ts";
 
 /** A page of VM memory has 64 KiB. */
 export const PAGES_PER_MIB = 16;

@@ -9,7 +9,7 @@ import { eventFold } from "../../record/event-fold.ts";
 import { type EventOf, isEvent } from "../../record/events.ts";
 import type { Bed } from "../../rig/bed.ts";
 import type { System } from "../../rig/system.ts";
-import { vmsInTopology } from "../vm/vm-view.ts";
+import { vmsInTopology } from "../../vm/vm-view.ts";
 
 const latestPlan = eventFold<EventOf<"pool"> | null>(
   () => null,

@@ -2,8 +2,9 @@
  * Generates a scenario from a seed, for the random profile `pool`: a pool of random size, and
  * overlapping faults that all heal.
  */
+
+import { erratic } from "../../guests/uncached.ts";
 import { forkRandom, type Random } from "../../workload/forked-random.ts";
-import { erratic } from "../vm/guests/uncached.ts";
 import { hostNames } from "./options.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

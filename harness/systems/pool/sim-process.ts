@@ -29,14 +29,14 @@ import { drawHostClock, type HostClock, onRunClock } from "../../bed/sim/host-cl
 import type { LinkEnd } from "../../bed/sim/link.ts";
 import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
+import { isErratic, simulatedTraitsOf } from "../../guests/guest.ts";
+import { guestOf } from "../../guests/registry.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
-import { isErratic, simulatedTraitsOf } from "../vm/guests/guest.ts";
-import { guestOf } from "../vm/guests/registry.ts";
-import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
-import { EventLoop } from "../vm/sim/event-loop.ts";
-import { moduleFactoryOf } from "../vm/sim/guest.ts";
-import type { Outlet } from "../vm/sim/links.ts";
-import { createSimulatedMachine, type MachineWiring } from "../vm/sim/machines.ts";
+import { type CommitQueue, createCommitQueue } from "../../vm/sim/commit-queue.ts";
+import { EventLoop } from "../../vm/sim/event-loop.ts";
+import { moduleFactoryOf } from "../../vm/sim/guest.ts";
+import type { Outlet } from "../../vm/sim/links.ts";
+import { createSimulatedMachine, type MachineWiring } from "../../vm/sim/machines.ts";
 
 interface Options {
   readonly name: string;

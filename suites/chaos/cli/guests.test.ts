@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { claimForGuest } from "../../../harness/systems/vm/real/stored-guest.ts";
+import { claimForGuest } from "../../../harness/vm/real/stored-guest.ts";
 import { assembleGuest, type TinyGuest } from "../../node/machine/tiny-guest.ts";
 import { commandHere } from "./here.ts";
 

@@ -1,7 +1,7 @@
 /** `--guest` refuses an unusable VM disk image before anything starts. No QEMU is needed. */
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { bootMsOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { bootMsOf, loadGuest } from "../../../harness/guests/registry.ts";
 import { wrapMessage } from "../../../reports/support/screen.ts";
 import { commandHere } from "../cli/here.ts";
 

@@ -15,10 +15,10 @@ import {
 } from "../../../chaos/index.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { CHECKERS } from "../../../harness/check/registry.ts";
+import { GUESTS } from "../../../harness/guests/registry.ts";
 import { nodesOf } from "../../../harness/rig/targets.ts";
 import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import { SYSTEMS } from "../../../harness/systems/registry.ts";
-import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
 import { WORKLOADS } from "../../../harness/workload/registry.ts";
 
 const namesOf = (all: readonly { readonly name: string }[]): string[] =>

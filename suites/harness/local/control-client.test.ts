@@ -6,10 +6,7 @@
  */
 import { connect, createServer } from "node:net";
 import t, { type Test } from "tap";
-import {
-  attachControl,
-  type ControlClient,
-} from "../../../harness/systems/vm/real/control-client.ts";
+import { attachControl, type ControlClient } from "../../../harness/vm/real/control-client.ts";
 import { listenWithHandshake } from "../../../node/io/shared/net/handshake-server.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { freeEndpoint } from "../../e2e/node/small-cluster.ts";

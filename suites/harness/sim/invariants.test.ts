@@ -36,7 +36,7 @@ import {
 import { oneGrant, oneRight, oneRunner } from "../../../harness/systems/pair/invariants/rights.ts";
 import { RULES } from "../../../harness/systems/pair/invariants/rules.ts";
 import { sessionTruth } from "../../../harness/systems/pair/invariants/session-truth.ts";
-import { ReadWatch } from "../../../harness/systems/vm/sim/program/guest-reads.ts";
+import { ReadWatch } from "../../../harness/vm/sim/program/guest-reads.ts";
 import type { Right } from "../../../node/core/disk/page.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import type { QuorumRecord } from "../../../node/core/quorum/messages.ts";

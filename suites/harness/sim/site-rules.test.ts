@@ -1,7 +1,7 @@
 /** The invariant that spans both sites, on histories that it must accept and reject. */
 import t from "tap";
 import { SitesWatch } from "../../../harness/systems/pair/invariants/sites.ts";
-import { UNWATCHED_PROGRAM } from "../../../harness/systems/vm/sim/program/watched-device.ts";
+import { UNWATCHED_PROGRAM } from "../../../harness/vm/sim/program/watched-device.ts";
 
 const block = (byte: number) => new Uint8Array(4_096).fill(byte);
 

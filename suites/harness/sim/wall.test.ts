@@ -6,7 +6,7 @@
 
 import t from "tap";
 import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { SimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
+import { SimConnection } from "../../../harness/vm/sim/sim-connection.ts";
 import { sized } from "../../support/size.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 

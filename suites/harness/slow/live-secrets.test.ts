@@ -2,13 +2,13 @@
 import { appendFileSync, cpSync, statSync, unwatchFile, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { hideSecrets } from "../../../harness/support/secrets.ts";
-import { relaySecrets, writeSecrets } from "../../../harness/support/secrets-file.ts";
 import {
   type SecretSources,
   writtenRedactorOf,
-} from "../../../harness/systems/compose-guest/manifest/written-secrets.ts";
-import { secretInputsOf } from "../../../harness/systems/compose-guest/project/secret-inputs.ts";
+} from "../../../harness/guests/compose/manifest/written-secrets.ts";
+import { secretInputsOf } from "../../../harness/guests/compose/project/secret-inputs.ts";
+import { hideSecrets } from "../../../harness/support/secrets.ts";
+import { relaySecrets, writeSecrets } from "../../../harness/support/secrets-file.ts";
 import { hideMatches, readSecrets } from "../../../node/native/secrets.ts";
 import { waitFor } from "../../support/command.ts";
 

@@ -4,7 +4,7 @@ import t from "tap";
 import { onGuest } from "../../../chaos/plan/apply-settings.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
-import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadGuest } from "../../../harness/guests/registry.ts";
 
 const header = Buffer.alloc(512);
 header.write("QFI\xfb\0\0\0\x03", "latin1");

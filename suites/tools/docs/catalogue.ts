@@ -2,8 +2,8 @@
 import { loadScenario, scenarioNames } from "../../../chaos/plan/catalogue.ts";
 import type { Scenario } from "../../../chaos/plan/scenario.ts";
 import { CHECKERS } from "../../../harness/check/registry.ts";
+import { GUESTS } from "../../../harness/guests/registry.ts";
 import { SYSTEMS } from "../../../harness/systems/registry.ts";
-import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
 import { WORKLOADS } from "../../../harness/workload/registry.ts";
 import { markdownText } from "../../../reports/support/escape.ts";
 import { blocks, code, table } from "./markdown.ts";

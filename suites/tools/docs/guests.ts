@@ -1,6 +1,6 @@
 /** The manual's table of what each guest works with, from the guests' own declarations. */
-import { GUEST_FILES, GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
-import { levelsOf, type Refusal } from "../../../harness/systems/vm/guests/support.ts";
+import { GUEST_FILES, GUESTS } from "../../../harness/guests/registry.ts";
+import { levelsOf, type Refusal } from "../../../harness/guests/support.ts";
 import { code, table } from "./markdown.ts";
 
 const yesUnless = (refusal: Refusal | undefined): string => (refusal === undefined ? "yes" : "no");

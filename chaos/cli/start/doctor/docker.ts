@@ -7,7 +7,7 @@ import {
   requireCompose,
   requireDevices,
   requireRootEngine,
-} from "../../../../harness/systems/compose-guest/read/engine.ts";
+} from "../../../../harness/guests/compose/read/engine.ts";
 import { type Finding, findOptional } from "./finding.ts";
 
 /** Leaves out a check that depends on one that has failed. */

@@ -8,10 +8,10 @@ import {
   nodesOf,
   unknownService,
 } from "../../../../harness/docker/file/stack.ts";
+import type { LiveRequests } from "../../../../harness/guests/compose/project/overlay.ts";
+import type { GuestSource } from "../../../../harness/guests/compose/read/source.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import type { LiveRequests } from "../../../../harness/systems/compose-guest/project/overlay.ts";
-import type { GuestSource } from "../../../../harness/systems/compose-guest/read/source.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
 import { requestFileAt } from "../../../../harness/workload/requests/file.ts";
 import { type Line, mistake } from "../../../../harness/workload/requests/mistake.ts";

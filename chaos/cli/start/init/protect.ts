@@ -3,42 +3,39 @@ import { lstatSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
 import { contentOf } from "../../../../harness/docker/file/sources.ts";
-import type { SiteName } from "../../../../harness/rig/rig.ts";
-import { quoted } from "../../../../harness/support/command-line.ts";
-import { escapeControls } from "../../../../harness/support/input/escape.ts";
-import { reasonOf } from "../../../../harness/support/input/text-file.ts";
-import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { defaultClientOf } from "../../../../harness/systems/compose-guest/plan/client.ts";
+import { defaultClientOf } from "../../../../harness/guests/compose/plan/client.ts";
 import {
   notesOnUnusedSettings,
   problemsOfMembers,
-} from "../../../../harness/systems/compose-guest/plan/launch.ts";
+} from "../../../../harness/guests/compose/plan/launch.ts";
 import {
   leftOutPortsOf,
   ownPortsOf,
-} from "../../../../harness/systems/compose-guest/plan/member-ports.ts";
-import {
-  mountsOf,
-  notesOnOverlaps,
-} from "../../../../harness/systems/compose-guest/plan/mounts.ts";
-import { planPorts } from "../../../../harness/systems/compose-guest/plan/ports.ts";
+} from "../../../../harness/guests/compose/plan/member-ports.ts";
+import { mountsOf, notesOnOverlaps } from "../../../../harness/guests/compose/plan/mounts.ts";
+import { planPorts } from "../../../../harness/guests/compose/plan/ports.ts";
 import {
   servicesBeside,
   siteOfApplication,
   withSiteFlags,
-} from "../../../../harness/systems/compose-guest/project/application.ts";
-import { overlayOf } from "../../../../harness/systems/compose-guest/project/overlay.ts";
-import { listOf, pathIn, targetOf } from "../../../../harness/systems/compose-guest/read/fields.ts";
+} from "../../../../harness/guests/compose/project/application.ts";
+import { overlayOf } from "../../../../harness/guests/compose/project/overlay.ts";
+import { listOf, pathIn, targetOf } from "../../../../harness/guests/compose/read/fields.ts";
 import {
   type ComposeGuest,
   chooseMembers,
   type Level,
   type Member,
   refuseGuest,
-} from "../../../../harness/systems/compose-guest/read/members.ts";
-import { isComposeGuest, joinGuest } from "../../../../harness/systems/compose-guest/read/name.ts";
-import { readSource } from "../../../../harness/systems/compose-guest/read/source.ts";
-import { VM_OPTIONS } from "../../../../harness/systems/vm/guests/service/in-vm.ts";
+} from "../../../../harness/guests/compose/read/members.ts";
+import { isComposeGuest, joinGuest } from "../../../../harness/guests/compose/read/name.ts";
+import { readSource } from "../../../../harness/guests/compose/read/source.ts";
+import { VM_OPTIONS } from "../../../../harness/guests/service/in-vm.ts";
+import type { SiteName } from "../../../../harness/rig/rig.ts";
+import { quoted } from "../../../../harness/support/command-line.ts";
+import { escapeControls } from "../../../../harness/support/input/escape.ts";
+import { reasonOf } from "../../../../harness/support/input/text-file.ts";
+import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { wrap } from "../../../../reports/support/screen.ts";
 import { parseOptions } from "../../../plan/problems.ts";
 import type { Shell } from "../../shared/shell.ts";

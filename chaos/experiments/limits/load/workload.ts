@@ -1,8 +1,8 @@
 /** The workload of `--workload`, and the operations that a load can use. */
 
+import { configuredGuestOf } from "../../../../harness/guests/registry.ts";
 import type { ClusterSpec } from "../../../../harness/rig/spec.ts";
 import { operationsOfSystem } from "../../../../harness/systems/registry.ts";
-import { configuredGuestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { operationsOfClient } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import type { WorkloadOptions } from "../../../../harness/workload/contract.ts";
 

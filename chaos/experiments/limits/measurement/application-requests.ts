@@ -1,9 +1,9 @@
 /** Sends the requests of a file or a URL to the application around a protected service. */
 
+import { applicationSiteOf } from "../../../../harness/guests/compose/project/application.ts";
+import { configuredGuestOf } from "../../../../harness/guests/registry.ts";
 import type { Endpoint } from "../../../../harness/rig/connection.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
-import { applicationSiteOf } from "../../../../harness/systems/compose-guest/project/application.ts";
-import { configuredGuestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { guestEndpoint } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
 import { createRecorder } from "../../../../harness/workload/recorder.ts";

@@ -5,10 +5,10 @@
  */
 
 import { isEmbeddedProxy } from "../../../../harness/bed/proxy/toxics.ts";
+import { bootMsOf } from "../../../../harness/guests/registry.ts";
 import { usesRealSites } from "../../../../harness/record/beds.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
 import { hostedGuestOf, systemOf } from "../../../../harness/systems/registry.ts";
-import { bootMsOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { withGuestRate } from "../../../plan/rate.ts";
 import { isLinkFull } from "../decision/capacity.ts";

@@ -3,12 +3,12 @@
  * database first runs at the application's site. A crash of that host then moves it to the other.
  */
 
-import { has, type LinkDelay } from "../../../../harness/rig/rig.ts";
-import { assumedDistance } from "../../../../harness/rig/sites.ts";
 import {
   applicationSiteOf,
   limitsOfApplication,
-} from "../../../../harness/systems/compose-guest/project/application.ts";
+} from "../../../../harness/guests/compose/project/application.ts";
+import { has, type LinkDelay } from "../../../../harness/rig/rig.ts";
+import { assumedDistance } from "../../../../harness/rig/sites.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";
 import { unroundedTrips } from "../decision/round-trips.ts";

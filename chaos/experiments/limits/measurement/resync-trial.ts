@@ -4,13 +4,13 @@
  * extrapolated to `--data-size`.
  */
 
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../../harness/record/beds.ts";
 import { PAYLOAD_SHARE, SEGMENT_BYTES } from "../../../../harness/record/tcp.ts";
 import type { Micros } from "../../../../harness/record/types.ts";
 import { type ClusterSpec, has, type Rig } from "../../../../harness/rig/rig.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
 import { MIB } from "../../../../harness/support/input/text-file.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";

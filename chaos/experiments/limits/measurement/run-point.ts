@@ -8,13 +8,13 @@
 import { join } from "node:path";
 import { preferringEmbedded } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { needsEmbedded } from "../../../../harness/bed/proxy/toxics.ts";
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../../harness/record/origin.ts";
 import { openHistory } from "../../../../harness/record/writer.ts";
 import { type ClusterSpec, has, type SiteName } from "../../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import { hostedGuestOf, systemOf } from "../../../../harness/systems/registry.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import {
   DR_WRITES_PER_SECOND,
   type Measurement,

@@ -3,11 +3,11 @@
  * rate to measure the downtime.
  */
 
+import { bootMsOf } from "../../../../harness/guests/registry.ts";
 import { RECOVERY_HOST } from "../../../../harness/record/dr.ts";
 import type { SiteName } from "../../../../harness/rig/rig.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
 import { systemOf } from "../../../../harness/systems/registry.ts";
-import { bootMsOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import type { ScriptedSession } from "../../../run/scripted-session.ts";
 import { redundantWithinMs } from "../../../run/timeline/spans.ts";
 import { Incomplete } from "./clients.ts";

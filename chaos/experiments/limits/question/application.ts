@@ -1,8 +1,8 @@
 /** The rules for a question about a whole application: a compose service with HTTP requests. */
 
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { ROUTE_FACTOR } from "../../../../harness/record/fibre.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import { RTT_MAX_MS } from "../../../plan/choices.ts";

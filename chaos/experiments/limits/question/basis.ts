@@ -3,11 +3,11 @@
  * application on hardware that is not this machine, so its time follows from inputs and defaults.
  */
 
+import { isNative } from "../../../../harness/guests/guest.ts";
+import { GUESTS, guestOf } from "../../../../harness/guests/registry.ts";
 import { isSimulated, usesRealSites } from "../../../../harness/record/beds.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
 import { hasCapability } from "../../../../harness/systems/registry.ts";
-import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
-import { GUESTS, guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { WORKLOADS } from "../../../../harness/workload/registry.ts";
 import type { Objective, Timed } from "../../../../reports/limits/objective.ts";
 import type { Basis, Sweep } from "../../../../reports/limits/sweep.ts";

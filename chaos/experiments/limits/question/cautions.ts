@@ -1,10 +1,10 @@
 /** The warnings that follow from the flags of `faultline limits`, before anything is measured. */
 
+import { isNative } from "../../../../harness/guests/guest.ts";
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import { readDuration } from "../../../../harness/support/input/duration.ts";
 import { systemOf } from "../../../../harness/systems/registry.ts";
-import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import type { SweepFlags } from "./flags.ts";
 import type { Method } from "./method.ts";
 

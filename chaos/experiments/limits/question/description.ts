@@ -1,9 +1,9 @@
 /** What a stored sweep says about the flags that it was asked with. */
 
+import { isNative } from "../../../../harness/guests/guest.ts";
+import { accelerator } from "../../../../harness/guests/image/qemu.ts";
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { systemOf } from "../../../../harness/systems/registry.ts";
-import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
-import { accelerator } from "../../../../harness/systems/vm/guests/image/qemu.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../../harness/workload/registry.ts";
 import type { Sweep } from "../../../../reports/limits/sweep.ts";

@@ -1,7 +1,8 @@
 /** Fits the cluster of a sweep to a native guest. */
+
+import { isNative } from "../../../../harness/guests/guest.ts";
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import type { ClusterSpec } from "../../../../harness/rig/rig.ts";
-import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { withGuestDefaults } from "../../../plan/topology.ts";
 
 /** It gets the volume that `run` gives it. An image or a service also needs that failure timeout. */

@@ -5,6 +5,8 @@
  */
 
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
+import { isNative } from "../../../../harness/guests/guest.ts";
+import { guestOf } from "../../../../harness/guests/registry.ts";
 import { ROUTE_FACTOR } from "../../../../harness/record/fibre.ts";
 import type { ClusterSpec, LinkDelay } from "../../../../harness/rig/rig.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
@@ -12,8 +14,6 @@ import { HarnessError } from "../../../../harness/support/errors.ts";
 import { readDuration } from "../../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { hasCapability, systemOf } from "../../../../harness/systems/registry.ts";
-import { isNative } from "../../../../harness/systems/vm/guests/guest.ts";
-import { guestOf } from "../../../../harness/systems/vm/guests/registry.ts";
 import { isOnlyRecovery, type Objective, ofMirror } from "../../../../reports/limits/objective.ts";
 import { parseSites, type Sites } from "../../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../../plan/system.ts";

@@ -10,10 +10,10 @@ import { guestSpansIn } from "../../../check/native/guest-time.ts";
 import type { Operation } from "../../../check/operations.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
+import { bootMsOf } from "../../../guests/registry.ts";
 import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 import { timingOf } from "../../../rig/sites.ts";
-import { bootMsOf } from "../../vm/guests/registry.ts";
 import {
   DOWN,
   GUEST_FAILED,

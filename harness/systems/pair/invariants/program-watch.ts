@@ -1,7 +1,7 @@
 /** Applies the invariants to one boot of a simulated native program. */
 import type { VmBoot } from "../../../../node/core/identity.ts";
-import { watchReads } from "../../vm/sim/program/guest-reads.ts";
-import type { ProgramWatch } from "../../vm/sim/program/watched-device.ts";
+import { watchReads } from "../../../vm/sim/program/guest-reads.ts";
+import type { ProgramWatch } from "../../../vm/sim/program/watched-device.ts";
 import { hasRight, replyHasLease } from "./intake.ts";
 import type { Ledger } from "./ledger.ts";
 import type { RuleName } from "./rules.ts";

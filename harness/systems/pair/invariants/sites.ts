@@ -6,9 +6,9 @@
 import type { Block, DrConfig } from "../../../../node/core/dr/contract/messages.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import { watchReads } from "../../vm/sim/program/guest-reads.ts";
-import { VolumeHistory } from "../../vm/sim/program/volume-history.ts";
-import type { ProgramWatch } from "../../vm/sim/program/watched-device.ts";
+import { watchReads } from "../../../vm/sim/program/guest-reads.ts";
+import { VolumeHistory } from "../../../vm/sim/program/volume-history.ts";
+import type { ProgramWatch } from "../../../vm/sim/program/watched-device.ts";
 import type { RuleName } from "./rules.ts";
 
 type SiteName = DrConfig["site"];

@@ -8,7 +8,7 @@ import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { LandedRange, SilentDamage } from "../../../bed/sim/disk.ts";
-import { type ProgramWatch, UNWATCHED_PROGRAM } from "../../vm/sim/program/watched-device.ts";
+import { type ProgramWatch, UNWATCHED_PROGRAM } from "../../../vm/sim/program/watched-device.ts";
 
 export interface Watch {
   /** Called before the effect is performed. */

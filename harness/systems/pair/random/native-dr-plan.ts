@@ -3,9 +3,10 @@
  * rounds begin with a fault of a disk or a LAN, which often lasts through the move. Chances are per
  * mille.
  */
+
+import { erratic } from "../../../guests/uncached.ts";
 import type { RandomRequest } from "../../../rig/definition.ts";
 import type { PlanDraws } from "../../../workload/plan-draws.ts";
-import { erratic } from "../../vm/guests/uncached.ts";
 import { drawRound, planDr } from "./dr-plan.ts";
 import type { DrawnStep } from "./episode.ts";
 import { withStandIn } from "./native-plan.ts";

@@ -3,11 +3,12 @@
  * seeds take the faults of `everything`. The others break and repair the active host's disk, and
  * lose a host, a link or the good disk at a random step of that. Chances are per mille.
  */
+
+import { checkpointed } from "../../../guests/checkpointed.ts";
+import { uncached } from "../../../guests/uncached.ts";
 import type { RandomRequest } from "../../../rig/definition.ts";
 import type { WorkloadSpec } from "../../../rig/rig.ts";
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
-import { checkpointed } from "../../vm/guests/checkpointed.ts";
-import { uncached } from "../../vm/guests/uncached.ts";
 import type { DrawnStep } from "./episode.ts";
 
 export interface DrawnPlan {

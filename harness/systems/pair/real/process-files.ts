@@ -6,14 +6,19 @@
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { HostFile, ProcessFile, QuorumFile } from "../../../../node/ports/process-file.ts";
 import type { LinkPlan } from "../../../bed/local/address-plan.ts";
+import { guestOf } from "../../../guests/registry.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
+import { routeLeasesOf } from "../../../vm/real/guest-route.ts";
+import { nativeOf } from "../../../vm/real/native-file.ts";
+import {
+  diskFileOf,
+  type FileBase,
+  type FileContext,
+  listenOf,
+} from "../../../vm/real/run-files.ts";
+import { vmsOf, volumesOf } from "../../../vm/vms.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
-import { guestOf } from "../../vm/guests/registry.ts";
-import { routeLeasesOf } from "../../vm/real/guest-route.ts";
-import { nativeOf } from "../../vm/real/native-file.ts";
-import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
-import { vmsOf, volumesOf } from "../../vm/vms.ts";
 import { drConfigOf } from "../members.ts";
 
 const SEEDS = 2 ** 30;

@@ -21,9 +21,9 @@ import type { Micros } from "../../../record/types.ts";
 import type { BrokenDisks, Disks, Hardware, SavedDisk } from "../../../rig/bed.ts";
 import { noHost } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { Asked } from "../../vm/real/control-client.ts";
-import type { Nodes } from "../../vm/real/nodes.ts";
-import { diskFileOf } from "../../vm/real/run-files.ts";
+import type { Asked } from "../../../vm/real/control-client.ts";
+import type { Nodes } from "../../../vm/real/nodes.ts";
+import { diskFileOf } from "../../../vm/real/run-files.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 
 export const REQUEST_DEADLINE_MS = 2_000;

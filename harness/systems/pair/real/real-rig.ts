@@ -13,11 +13,11 @@ import {
   type RealRig,
 } from "../../../rig/rig.ts";
 import { requireAlive } from "../../../rig/targets.ts";
-import type { Asked } from "../../vm/real/control-client.ts";
-import type { Nodes } from "../../vm/real/nodes.ts";
-import { realSystemOf } from "../../vm/real/real-system.ts";
-import type { RealOptions } from "../../vm/real/start-nodes.ts";
-import { vmsOf } from "../../vm/vms.ts";
+import type { Asked } from "../../../vm/real/control-client.ts";
+import type { Nodes } from "../../../vm/real/nodes.ts";
+import { realSystemOf } from "../../../vm/real/real-system.ts";
+import type { RealOptions } from "../../../vm/real/start-nodes.ts";
+import { vmsOf } from "../../../vm/vms.ts";
 import { drStatusOf } from "../dr/dr-status.ts";
 import { hasWantedRedundancy } from "../pair-state.ts";
 import { REQUEST_DEADLINE_MS, realDisksOf, realHardwareOf } from "./real-hardware.ts";

@@ -11,7 +11,7 @@ import { diskOfSummary } from "../../../check/disk/disk-summary.ts";
 import type { DiskSource, Disks } from "../../../rig/bed.ts";
 import type { Rig } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { Nodes } from "../../vm/real/nodes.ts";
+import type { Nodes } from "../../../vm/real/nodes.ts";
 import { diskOf } from "./real-hardware.ts";
 
 export function remoteDisksOf(

@@ -5,13 +5,13 @@
  */
 
 import type { RealBedName } from "../../../bed/registry.ts";
+import { wasmOf } from "../../../guests/registry.ts";
 import { RECOVERY_HOST } from "../../../record/dr.ts";
 import type { StartContext } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { wasmOf } from "../../vm/guests/registry.ts";
-import type { Nodes } from "../../vm/real/nodes.ts";
-import { startWithGuest, withGuestRoute } from "../../vm/real/start-guest.ts";
-import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
+import type { Nodes } from "../../../vm/real/nodes.ts";
+import { startWithGuest, withGuestRoute } from "../../../vm/real/start-guest.ts";
+import { type RealOptions, startNodes } from "../../../vm/real/start-nodes.ts";
 import { pairMembersOf } from "../members.ts";
 import { pairFileOf } from "./process-files.ts";
 import { type RealPairRig, realRigOf } from "./real-rig.ts";

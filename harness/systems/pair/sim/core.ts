@@ -15,8 +15,8 @@ import type { Instant } from "../../../../node/core/units.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import type { Micros } from "../../../record/types.ts";
-import type { DivergenceMeter } from "../../vm/divergence/meter.ts";
-import type { HostInput } from "../../vm/sim/host-input.ts";
+import type { DivergenceMeter } from "../../../vm/divergence/meter.ts";
+import type { HostInput } from "../../../vm/sim/host-input.ts";
 
 export type { HostCore as Core, HostInput };
 

@@ -12,7 +12,7 @@ import {
   type CommitQueueOptions,
   createCommitQueue,
   drawBlockReadUs,
-} from "../../vm/sim/commit-queue.ts";
+} from "../../../vm/sim/commit-queue.ts";
 
 type Failed = (code: string, why: string) => void;
 

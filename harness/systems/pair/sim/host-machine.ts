@@ -12,13 +12,13 @@ import { contentsOfDisk, HostVolumes, type SumsOf } from "../../../../node/nativ
 import type { Standstill } from "../../../bed/sim/gate.ts";
 import type { World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { EventLoop } from "../../vm/sim/event-loop.ts";
+import { EventLoop } from "../../../vm/sim/event-loop.ts";
 import {
   createSimulatedMachine,
   type MachineWiring,
   type SimulatedMachine,
-} from "../../vm/sim/machines.ts";
-import { createStalls } from "../../vm/sim/sim-machine.ts";
+} from "../../../vm/sim/machines.ts";
+import { createStalls } from "../../../vm/sim/sim-machine.ts";
 import type { SitesWatch } from "../invariants/sites.ts";
 import type { Watch } from "../invariants/watch.ts";
 

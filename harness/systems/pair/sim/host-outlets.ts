@@ -4,7 +4,7 @@ import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
 import type { QuorumFrame, QuorumRequest } from "../../../../node/core/quorum/messages.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { type FaultyHostClock, onRunClock } from "../../../bed/sim/host-clock.ts";
-import type { Outlet } from "../../vm/sim/links.ts";
+import type { Outlet } from "../../../vm/sim/links.ts";
 
 type LinkEffect = Extract<
   HostEffect,

@@ -38,7 +38,7 @@ import {
 } from "../../../bed/sim/world.ts";
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
-import type { Outlet } from "../../vm/sim/links.ts";
+import type { Outlet } from "../../../vm/sim/links.ts";
 import type { SitesWatch } from "../invariants/sites.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, drawIds, type HostInput, type MakeCore, stepAt } from "./core.ts";

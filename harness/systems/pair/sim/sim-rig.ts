@@ -18,7 +18,7 @@ import {
 } from "../../../rig/rig.ts";
 import type { HostDetails, HostView } from "../../../rig/system.ts";
 import { requireAlive } from "../../../rig/targets.ts";
-import { simSystemOf } from "../../vm/sim/sim-system.ts";
+import { simSystemOf } from "../../../vm/sim/sim-system.ts";
 import { drStatusOf } from "../dr/dr-status.ts";
 import { hasWantedRedundancy } from "../pair-state.ts";
 import { type Cluster, hostOf } from "./cluster.ts";

@@ -5,10 +5,10 @@
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
+import { simulatedTraitsOf } from "../../../guests/guest.ts";
+import { guestOf } from "../../../guests/registry.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { simulatedTraitsOf } from "../../vm/guests/guest.ts";
-import { guestOf } from "../../vm/guests/registry.ts";
-import { moduleFactoryOf } from "../../vm/sim/guest.ts";
+import { moduleFactoryOf } from "../../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
 import { SitesWatch } from "../invariants/sites.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";

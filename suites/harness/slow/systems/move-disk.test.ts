@@ -9,7 +9,7 @@ import { crc32 } from "node:zlib";
 import t from "tap";
 import { flipBits, openFileDisk } from "../../../../harness/bed/local/file-disk.ts";
 import { moveDisk } from "../../../../harness/systems/pool/move-disk.ts";
-import { refuseOtherLevel } from "../../../../harness/systems/vm/real/stored-data.ts";
+import { refuseOtherLevel } from "../../../../harness/vm/real/stored-data.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import { layoutOf } from "../../../../node/core/disk/layout.ts";
 import { blankPage, type CopyState } from "../../../../node/core/disk/page.ts";

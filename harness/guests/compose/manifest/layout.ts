@@ -1,0 +1,53 @@
+/** The paths, variables and addresses that the generated compose file shares with its containers. */
+import { STATE } from "../../../bed/compose/layout.ts";
+import type { GuestVolume } from "../../../check/native/volume-blocks.ts";
+import type { MemberPort, PublishedPort } from "../../../docker/file/published.ts";
+
+/** Holds the controller's `Outline`, as JSON. */
+export const OUTLINE_VARIABLE = "FAULTLINE_SERVICE";
+/** Holds the hosts' `Manifest`, as JSON. */
+export const MANIFEST_VARIABLE = "FAULTLINE_MANIFEST";
+/** A volume with BusyBox, and with what the members have handed over. */
+export const RUNTIME = "/.faultline";
+export const BUSYBOX = `${RUNTIME}/busybox`;
+/** A volume with the files of each image. */
+export const ROOTS = `${RUNTIME}/roots`;
+/** The only folder of Faultline's image that a generated file may name (.config/entry-points.mjs). */
+export const ENTRY_POINTS = "/app/dist/bin/entry";
+/** The guest's scripts in that image. */
+export const SCRIPTS = "/app/dist/harness/guests/compose/scripts";
+/** A host writes the supervisor's plan here, in memory. */
+export const PLAN = "/tmp/plan";
+/** The supervisor's own folder, which ends with each boot. */
+export const RUN = "/dev/shm/guest";
+/** Hosts leave the client's login here for the controller. */
+export const LOGIN_FILE = `${STATE}/login.json`;
+/** In `extra_hosts`, Docker replaces this with its machine's address. A host knows that by this name. */
+export const HOST_GATEWAY = "host-gateway";
+/** The deadline of a boot. Init scripts may load a large dump. */
+export const START_MS = 600_000;
+
+export function handOverFolderOf(member: string): string {
+  return `${RUNTIME}/members/${member}`;
+}
+
+/** The host name at which switches reach the guest of a host. */
+export function guestAddressOf(host: string): string {
+  return `faultline-guest-${host}`;
+}
+
+/** What the controller knows of the guest. It holds no secret. */
+export interface Outline {
+  /** The URL of the port whose reply ends a boot. */
+  readonly client: string;
+  /** The member behind that port. */
+  readonly clientMember: string;
+  /** The TCP ports that the switches forward, with the client's first. */
+  readonly ports: readonly number[];
+  readonly memberPorts: readonly MemberPort[];
+  /** The level that the containers are for. Default: 2. */
+  readonly level?: number;
+  readonly volumes?: readonly GuestVolume[];
+  /** By any service of the user's file. */
+  readonly published: readonly PublishedPort[];
+}

@@ -1,0 +1,110 @@
+/**
+ * The checks, figures and notes that a verdict adds for a native guest: an unmodified program or VM
+ * image on the mirrored disk.
+ */
+
+import { isChecked } from "../../check/durability/durability.ts";
+import { type AcknowledgedWrite, checkWrites } from "../../check/durability/read-back.ts";
+import { resetsIn } from "../../check/events.ts";
+import { describeBridges } from "../../check/native/bridges.ts";
+import { checkpointCost } from "../../check/native/checkpoint-cost.ts";
+import { commitCost } from "../../check/native/commit-cost.ts";
+import { checkGuestExits } from "../../check/native/guest-exits.ts";
+import { checkGuestStart } from "../../check/native/guest-start.ts";
+import { guestStarts } from "../../check/native/guest-starts.ts";
+import { checkMembers } from "../../check/native/members.ts";
+import { checkMirror } from "../../check/native/mirror.ts";
+import { describeUnflushed } from "../../check/native/unflushed.ts";
+import { allOperationsOf } from "../../check/operations.ts";
+import { baselineOf } from "../../check/recovery/site-probes.ts";
+import { describeUnreachedGuest } from "../../check/unreached-guest.ts";
+import { grouped } from "../../check/wording.ts";
+import { eventsNamed, type StoredEvent } from "../../record/events.ts";
+import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
+import { escapeControls } from "../../support/input/escape.ts";
+
+const EMULATED =
+  "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
+const CHECKPOINTED =
+  "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint. The guest's clock stops during each one.";
+const FUSE2FS_NOTE =
+  "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
+
+/**
+ * What a verdict says about a native guest. Undefined for any other guest.
+ */
+export function nativeFindings(record: SystemRecord): SystemFindings | undefined {
+  const { events, lines } = record;
+  const guest = eventsNamed(events, "guest").at(0);
+  if (guest === undefined) return undefined;
+  const operations = allOperationsOf(lines);
+  const { checks, warnings } = checkGuestExits(events, operations);
+  const start = checkGuestStart(events);
+  // A failed start already quotes the exit.
+  const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
+  const writes = checkWrites(record.operations);
+  const mirror = checkMirror(events, writes);
+  const members = checkMembers(events);
+  const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
+  // Checkpoints protect memory too, so a write survives without reaching the mirror.
+  const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
+  return {
+    checks: [...checks, ...start, ...members.checks, ...mirrored],
+    warnings: [
+      ...exits,
+      ...members.warnings,
+      ...(unflushed.length > 0 ? unflushed : mirror.warnings),
+      ...describeDataOutside(events),
+      ...describeVm(events),
+      ...(guest.mount === "tcg" ? [EMULATED] : []),
+      ...(guest.isCheckpointed === true ? [CHECKPOINTED] : []),
+    ],
+    version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
+    guest: { isEmulated: guest.mount === "tcg", resetConnections: resetsIn(events) },
+    figures: {
+      ...commitCost(events, operations),
+      ...(guest.isCheckpointed === true && checkpointCost(events)),
+    },
+    notes: [
+      ...describeBridges(events, operations, baselineOf(lines).from),
+      ...describeWritesAtRisk(writes, events),
+      ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),
+      ...eventsNamed(events, "guest-files").map(describeFiles),
+    ],
+  };
+}
+
+/** Writes that the last boot acknowledged have survived no crash, so they prove less. */
+function describeWritesAtRisk(
+  writes: readonly AcknowledgedWrite[],
+  events: SystemRecord["events"],
+): readonly string[] {
+  if (describeUnreachedGuest(events) !== null) return [];
+  const [, ...reboots] = guestStarts(events);
+  const bootedAt = reboots.at(-1)?.at;
+  const checked = writes.filter(isChecked);
+  if (bootedAt === undefined || checked.length === 0) return [];
+  const before = checked.filter(({ ackedAt }) => ackedAt < bootedAt).length;
+  return [`Of the writes that were read back, ${grouped(before)} had to survive a reboot.`];
+}
+
+function describeDataOutside(events: SystemRecord["events"]): readonly string[] {
+  const folders = new Set(eventsNamed(events, "guest-data").flatMap(({ outside = [] }) => outside));
+  if (folders.size === 0) return [];
+  return [`The service wrote data to ${[...folders].join(", ")}, which is not mirrored.`];
+}
+
+function describeVm(events: SystemRecord["events"]): readonly string[] {
+  const targets = new Set(eventsNamed(events, "guest-outgoing").map(({ target }) => target));
+  const shortage = eventsNamed(events, "alert").find(({ code }) => code === "guest-out-of-memory");
+  return [
+    shortage !== undefined && `On ${shortage.source}, ${shortage.detail}.`,
+    targets.size > 0 &&
+      `Level 3 refuses outgoing connections, and the guest tried to reach ${escapeControls([...targets].join(", "))}.`,
+  ].filter((warning) => warning !== false);
+}
+
+function describeFiles({ host, count = 0, latest = [] }: StoredEvent<"guest-files">): string {
+  const more = count > latest.length ? ` and ${count - latest.length} more` : "";
+  return `Written outside the volume on host ${host}, and not protected: ${latest.join(", ")}${more}.`;
+}

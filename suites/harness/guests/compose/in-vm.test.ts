@@ -1,0 +1,104 @@
+/** What Level 3 refuses of a compose guest, and what it blames on the emulator. */
+import t from "tap";
+import { checkExpectations } from "../../../../chaos/run/verdict/expectations.ts";
+import { emulatorTimeIn } from "../../../../harness/check/native/emulator-time.ts";
+import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
+import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
+import { guestOf } from "../../../support/compose-guest.ts";
+
+await t.test("a member must find all that it needs in the VM", async (t) => {
+  const needs = (name: string) => ({ depends_on: { [name]: { condition: "service_started" } } });
+  const services = { web: needs("app"), app: needs("db"), db: {} };
+  const partial = guestOf(services, { listed: ["web"] });
+  t.throws(() => chooseMembers(partial, {}, 3), {
+    message: /web depends on app, but at Level 3/,
+    hint: /--guest \.\/compose\.yml#web,db,app\n/,
+  });
+  const whole = guestOf(services, { listed: ["web", "db", "app"] });
+  t.equal(chooseMembers(whole, {}, 3).members.length, 3);
+  const images = new Map(
+    whole.members.map(({ name, image }) => [name, { ...image, architecture: "arm64" }]),
+  );
+  t.throws(() => chooseMembers({ ...whole, images }, {}, 3), /db has an image for arm64/);
+  t.equal(chooseMembers({ ...whole, images }, {}, 2).members.length, 3);
+});
+
+const event = (ms: number, source: string, what: string, fields = {}) =>
+  ({ at: ms * 1_000, source, what, ...fields }) as RunEvent;
+const serves = (ms: number, host: string) => [
+  event(ms, `host ${host}`, "vm", { state: "announced", boot: "first" }),
+  event(ms, "switch s1", "announce", { state: "accepted", host }),
+];
+type Request = readonly [sentMs: number, endedMs: number, error?: string];
+
+/** Host a dies at 1 s. A request of the baseline takes 50 ms. */
+function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0, isBusy = false) {
+  const events = [
+    event(0, "harness", "guest", { isCheckpointed: true }),
+    ...serves(0, "a"),
+    event(1_000, "harness", "exit", { process: "a" }),
+    ...serves(takeoverMs, "b"),
+    event(takeoverMs + 2_000, "host b", "guest-load", { isBusy }),
+    event(60_000, "switch s1", "sessions-reset", { count: resets }),
+  ];
+  const all: Request[] = [[100, 150], ...requests];
+  const lines = [
+    { type: "phase", phase: "calm", at: 0 },
+    { type: "phase", phase: "fault", at: 900_000 },
+    ...all.flatMap(([sent, ended, error], op) => [
+      { type: "invoke", op, at: sent * 1_000 },
+      { type: error ? "info" : "ok", op, at: ended * 1_000, ...(error && { error }) },
+    ]),
+  ].sort((left, right) => left.at - right.at) as HistoryLine[];
+  return checkExpectations({
+    bed: "compose",
+    expect: { unserved: 0, resets: 0 },
+    events,
+    faults: [{ target: "a", at: 1e6 }],
+    recovery: [],
+    calmGapMs: 0,
+    operations: { ok: 1, fail: 0, info: requests.filter(([, , error]) => error).length },
+    emulator: { ...emulatorTimeIn(lines, events), why: "" },
+  })[0]?.verdict;
+}
+
+await t.test("only a wait for the VM makes a failed request unknown", async (t) => {
+  const later: Request = [20_000, 20_050];
+  const held: Request = [1_000, 6_000];
+  t.equal(verdictOf(1_200, [held, later]), "pass");
+  t.equal(verdictOf(1_200, [held, [3_000, 3_010, "503"], later]), "unknown", "shed load");
+  t.equal(verdictOf(1_200, [held, [3_000, 3_010, "500"], later]), "fail", "an error beside a wait");
+  t.equal(
+    verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"], [3_000, 3_040], later]),
+    "fail",
+    "a dropped request",
+  );
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"], later]), "unknown", "the client gave up");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later]), "unknown", "the application gave up");
+  t.equal(verdictOf(9_000, [[1_000, 6_000, "TIMEOUT"], later]), "fail", "the hosts were late");
+  t.equal(verdictOf(1_200, [[3_000, 3_040, "500"], later]), "fail", "a prompt error");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "ECONNRESET"], later]), "fail", "a reset");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later], 1), "fail", "a reset behind it");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]]), "fail", "it never replied again");
+  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]], 0, true), "unknown", "it stayed busy");
+});
+
+await t.test("the wait for a lost or distant standby is not the emulator's", async (t) => {
+  const events = [
+    event(0, "harness", "guest", { isCheckpointed: true }),
+    ...serves(0, "a"),
+    event(1_000, "harness", "fault", {
+      state: "injected",
+      fault: "kill-host",
+      target: "b",
+      atInjectUs: 1e6,
+    }),
+    event(1_700, "host a", "page", { right: "sole", gen: "g", n: 2 }),
+    event(9_000, "harness", "teardown"),
+  ];
+  const lines = [
+    { type: "invoke", op: 1, at: 1_100_000 },
+    { type: "ok", op: 1, at: 1_800_000 },
+  ] as HistoryLine[];
+  t.same(emulatorTimeIn(lines, events, 40_000).spans, [{ from: 1_700_000, to: 1_760_000 }]);
+});
