@@ -90,7 +90,7 @@ const HARNESS_ENTRIES = {
   cli: "chaos/cli/main.js",
   controller: "chaos/cli/compose-worker.js",
   api: "chaos/index.js",
-  worker: "chaos/experiments/batch/worker.js",
+  worker: "chaos/uses/ci/worker.js",
 };
 /** Packages that most commands load. The others stay in node_modules. */
 const INLINED = ["execa", "minimatch", "pure-rand", "simple-statistics", "valibot", "ws", "yaml"];

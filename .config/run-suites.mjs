@@ -25,7 +25,7 @@ const GROUPS = [
   ["node/io"],
   ["harness/local", "harness/workload"],
   ["node/core"],
-  ["chaos/slow/limits", "reports/slow/limits"],
+  ["chaos/uses/distance/slow", "reports/slow/limits"],
   ["harness", "node"],
   ["chaos", "failover", "compat", "reports", "project", "tools"],
 ];

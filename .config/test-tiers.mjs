@@ -17,7 +17,9 @@ export function isShort(file) {
 
 /** The first simulated sweep of a process takes several times as long as the later ones. */
 export function canShareProcess(file) {
-  return isShort(file) || /^(chaos|reports)\/slow\/limits\/(?!page\.)/.test(file);
+  return (
+    isShort(file) || /^(chaos\/uses\/distance\/slow|reports\/slow\/limits)\/(?!page\.)/.test(file)
+  );
 }
 
 /** Every tier with its files. `--slow` includes the quick tier, as does no flag. */

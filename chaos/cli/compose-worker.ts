@@ -20,16 +20,16 @@ import { addSecretPattern } from "../../harness/support/secrets.ts";
 import { loadWorkload } from "../../harness/workload/registry.ts";
 import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/inputs.ts";
 import { invariant } from "../../node/core/invariant.ts";
-import {
-  type PointJob,
-  type PointResult,
-  runPoint,
-} from "../experiments/limits/measurement/run-point.ts";
 import { bedStarter } from "../run/beds.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
 import { runScenario } from "../run/run.ts";
 import { openCluster } from "../run/suite/cluster.ts";
 import type { ClusterDriver, Injected } from "../run/suite/contract.ts";
+import {
+  type PointJob,
+  type PointResult,
+  runPoint,
+} from "../uses/distance/measurement/run-point.ts";
 
 const RUN_FOLDER = join(STATE, "runs", "latest");
 const UPDATE_EVERY_MS = 20;

@@ -6,8 +6,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { compareWithBaseline } from "../../chaos/experiments/batch/baseline.ts";
-import { readIntactSummary } from "../../chaos/experiments/batch/summary-file.ts";
+import { compareWithBaseline } from "../../chaos/uses/ci/baseline.ts";
+import { readIntactSummary } from "../../chaos/uses/ci/summary-file.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { renderSummary } from "../../reports/text/results.ts";
 import { commandHere } from "../chaos/cli/here.ts";

@@ -10,7 +10,7 @@ import { renderReport } from "../../reports/html/report.ts";
 import { whatChanged } from "../../reports/model/curves.ts";
 import { experimentsOf } from "../../reports/model/experiment.ts";
 import { renderSummary } from "../../reports/text/results.ts";
-import { entry } from "../chaos/batch/entries.ts";
+import { entry } from "../chaos/uses/ci/entries.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false };
 const timeout = (value: number): VariedSetting => ({

@@ -11,7 +11,7 @@ import { pointOf } from "../../reports/history/builds.ts";
 import { renderReport } from "../../reports/html/report.ts";
 import { roundedMs } from "../../reports/model/format.ts";
 import { medianOf } from "../../reports/model/tracked.ts";
-import { entry } from "../chaos/batch/entries.ts";
+import { entry } from "../chaos/uses/ci/entries.ts";
 
 function overviewOf(...runs: Parameters<typeof renderReport>[0]): string {
   return /class="overview"[\s\S]*?<article/.exec(renderReport(runs))?.[0] ?? "";

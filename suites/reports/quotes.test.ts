@@ -13,7 +13,7 @@ import { renderMarkdown } from "../../reports/ci/markdown.ts";
 import { renderReport } from "../../reports/html/report.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 import { renderSummary } from "../../reports/text/results.ts";
-import { entry } from "../chaos/batch/entries.ts";
+import { entry } from "../chaos/uses/ci/entries.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false };
 const FAULT: RunEvent = {

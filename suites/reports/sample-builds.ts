@@ -1,5 +1,5 @@
 /** Summaries of generated builds, one a day, for the tests and the benchmark of the history. */
-import { hashOf } from "../../chaos/experiments/batch/summary-file.ts";
+import { hashOf } from "../../chaos/uses/ci/summary-file.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import type { RunEntry, RunSummary } from "../../reports/ci/summary.ts";

@@ -1,7 +1,7 @@
 /** A failure after a power loss that undid a name says that ext4 would have kept the name. */
 import { join } from "node:path";
 import t from "tap";
-import { Campaign } from "../../chaos/experiments/batch/campaign.ts";
+import { Campaign } from "../../chaos/uses/ci/campaign.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
 import { strictnessOfTears } from "../../harness/servers/adapter/devices/choice.ts";
 import { figuresOf } from "../../reports/model/figures.ts";

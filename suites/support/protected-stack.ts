@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import pg from "pg";
 import type { Test } from "tap";
-import type { ClusterStatus } from "../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../chaos/uses/cluster/control/control.ts";
 import { pause } from "../../harness/bed/process/deadline.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 import { faultline, waitFor } from "./command.ts";

@@ -1,7 +1,7 @@
 /** Reads what `faultline limits` has stored in a test's folder. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { loadSweep } from "../../chaos/experiments/limits/folder.ts";
+import { loadSweep } from "../../chaos/uses/distance/folder.ts";
 import type { Curve } from "../../reports/limits/curves.ts";
 
 /** The latest sweep's answer for its one distance, on which all its levels must agree. */

@@ -2,8 +2,8 @@
 
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
-import { type CommandPlace, withCommandsAt } from "../../live/commands.ts";
-import type { ClusterAlert } from "../../live/control/control.ts";
+import { type CommandPlace, withCommandsAt } from "../../uses/cluster/commands.ts";
+import type { ClusterAlert } from "../../uses/cluster/control/control.ts";
 
 const MARGIN = "    ";
 const NO_BREAK = "\u00a0";

@@ -3,7 +3,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import { describeFaults } from "../../faults/registry.ts";
-import { commandAt } from "../../live/commands.ts";
+import { commandAt } from "../../uses/cluster/commands.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { type ClusterOptions, connect } from "./cluster-commands.ts";
 import { faultLine } from "./cluster-text.ts";

@@ -5,7 +5,7 @@
  */
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { type CommandPlace, withCommandsAt } from "../../live/commands.ts";
+import { type CommandPlace, withCommandsAt } from "../../uses/cluster/commands.ts";
 import type { Shell } from "../shared/shell.ts";
 import { OUT_FOLDER } from "../shared/values.ts";
 

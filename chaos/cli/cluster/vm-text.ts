@@ -6,9 +6,9 @@
 import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
-import { isServing } from "../../live/availability.ts";
-import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
-import { outageOf } from "../../live/status.ts";
+import { isServing } from "../../uses/cluster/availability.ts";
+import type { ClusterStatus, VmStatus } from "../../uses/cluster/control/control.ts";
+import { outageOf } from "../../uses/cluster/status.ts";
 
 export function vmState(status: VmStatus): string {
   const { level, redundant, resyncPercent, hosts } = status;

@@ -21,8 +21,6 @@ import { renderVerdict } from "../../../reports/text/line.ts";
 import { ms } from "../../../reports/trace/recorded.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
-import { planRunner } from "../../experiments/batch/plan-runs.ts";
-import { POINT_REPLAY } from "../../experiments/limits/measurement/failed-point.ts";
 import {
   type ExactReplay,
   type FileDifference,
@@ -42,6 +40,8 @@ import {
   type StoredRun,
 } from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { planRunner } from "../../uses/ci/plan-runs.ts";
+import { POINT_REPLAY } from "../../uses/distance/measurement/failed-point.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";

@@ -19,13 +19,9 @@ import type { ReportedRun } from "../../../reports/model/details.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 import { renderChanges } from "../../../reports/text/history.ts";
-import {
-  joinBuilds,
-  readSummaries,
-  type Summaries,
-} from "../../experiments/batch/stored-builds.ts";
-import { summaryFileName, summaryIn } from "../../experiments/batch/summary-file.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import { joinBuilds, readSummaries, type Summaries } from "../../uses/ci/stored-builds.ts";
+import { summaryFileName, summaryIn } from "../../uses/ci/summary-file.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";

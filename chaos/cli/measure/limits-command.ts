@@ -23,38 +23,38 @@ import { ofMirror } from "../../../reports/limits/objective.ts";
 import { allMeasurementsOf, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
-import { findingsOf } from "../../experiments/limits/decision/findings.ts";
+import type { BedName } from "../../plan/choices.ts";
+import { bedWith } from "../../plan/real-sites.ts";
+import { planOf, workloadOfSuite } from "../../run/suite/options.ts";
+import { findingsOf } from "../../uses/distance/decision/findings.ts";
 import {
   documentOf,
   loadSweep,
   SWEEP_FILES,
   saveSweep,
   writeReports,
-} from "../../experiments/limits/folder.ts";
-import type { WorkloadChoice } from "../../experiments/limits/load/workload.ts";
-import { pointReplay } from "../../experiments/limits/measurement/failed-point.ts";
-import { requireApplicationQuestion } from "../../experiments/limits/question/application.ts";
-import { assumptionsOf } from "../../experiments/limits/question/assumptions.ts";
-import { basisOf, withStatedBase } from "../../experiments/limits/question/basis.ts";
-import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/question/flags.ts";
-import { recordingOf } from "../../experiments/limits/question/load-flags.ts";
-import { withLink } from "../../experiments/limits/question/ping/link.ts";
-import type { Settings } from "../../experiments/limits/question/settings.ts";
+} from "../../uses/distance/folder.ts";
+import type { WorkloadChoice } from "../../uses/distance/load/workload.ts";
+import { pointReplay } from "../../uses/distance/measurement/failed-point.ts";
+import { requireApplicationQuestion } from "../../uses/distance/question/application.ts";
+import { assumptionsOf } from "../../uses/distance/question/assumptions.ts";
+import { basisOf, withStatedBase } from "../../uses/distance/question/basis.ts";
+import { badFlag, flagOf, type SweepFlags } from "../../uses/distance/question/flags.ts";
+import { recordingOf } from "../../uses/distance/question/load-flags.ts";
+import { withLink } from "../../uses/distance/question/ping/link.ts";
+import type { Settings } from "../../uses/distance/question/settings.ts";
 import {
   objectivesOf,
   requireMeasured,
   settingsOf,
-} from "../../experiments/limits/question/settings.ts";
+} from "../../uses/distance/question/settings.ts";
 import {
   describeSites,
   requireSiteQuestion,
   surveyFor,
   withSites,
-} from "../../experiments/limits/real-sites.ts";
-import { runSweep } from "../../experiments/limits/run-sweep.ts";
-import type { BedName } from "../../plan/choices.ts";
-import { bedWith } from "../../plan/real-sites.ts";
-import { planOf, workloadOfSuite } from "../../run/suite/options.ts";
+} from "../../uses/distance/real-sites.ts";
+import { runSweep } from "../../uses/distance/run-sweep.ts";
 import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";

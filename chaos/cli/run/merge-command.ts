@@ -1,10 +1,10 @@
 /** `faultline merge`: joins the summaries of runs that were split with `--shard` into one. */
 
 import { summarizeResults } from "../../../reports/ci/cases.ts";
-import { compareWithBaseline } from "../../experiments/batch/baseline.ts";
-import { mergeShards } from "../../experiments/batch/merge.ts";
-import { prepareReports, type ReportOptions } from "../../experiments/batch/reporters.ts";
-import { readBaseline } from "../../experiments/batch/summary-file.ts";
+import { compareWithBaseline } from "../../uses/ci/baseline.ts";
+import { mergeShards } from "../../uses/ci/merge.ts";
+import { prepareReports, type ReportOptions } from "../../uses/ci/reporters.ts";
+import { readBaseline } from "../../uses/ci/summary-file.ts";
 import { publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
 

@@ -16,15 +16,11 @@ import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderCampaign } from "../../../reports/text/campaign.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
-import { reportingFullDisk } from "../../experiments/batch/reporters.ts";
-import { isCampaign, type RunFlags, readRequest } from "../../experiments/batch/run-request.ts";
-import {
-  type RunContext,
-  type RunResults,
-  runScenarios,
-} from "../../experiments/batch/run-scenarios.ts";
 import { needingBullMq } from "../../experiments/queue/load.ts";
 import type { LeftBehind } from "../../run/run.ts";
+import { reportingFullDisk } from "../../uses/ci/reporters.ts";
+import { isCampaign, type RunFlags, readRequest } from "../../uses/ci/run-request.ts";
+import { type RunContext, type RunResults, runScenarios } from "../../uses/ci/run-scenarios.ts";
 import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
 import { placeOf } from "../cluster/place.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -167,7 +163,7 @@ function singleOutput(own: OwnOutput, results: RunSummary, json: boolean, shell:
  */
 async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
   const { cwd, err, errScreen } = shell;
-  const { keepCluster } = await import("../../live/service.ts");
+  const { keepCluster } = await import("../../uses/cluster/service.ts");
   const onError = (message: string): void => err(`${message}\n`);
   await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {
     const status = kept.status();

@@ -5,8 +5,8 @@ import { revisionOf } from "../../../harness/record/project.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
-import { type ReportFile, writeReports } from "../../experiments/batch/reporters.ts";
-import { encodeSummary } from "../../experiments/batch/summary-file.ts";
+import { type ReportFile, writeReports } from "../../uses/ci/reporters.ts";
+import { encodeSummary } from "../../uses/ci/summary-file.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 export interface Output {

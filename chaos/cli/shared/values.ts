@@ -2,8 +2,8 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import * as v from "valibot";
 import { duration, percentage, wholeNumber } from "../../../harness/support/input/quantities.ts";
-import type { SeedRange } from "../../experiments/batch/types.ts";
 import { SETTINGS } from "../../plan/settings.ts";
+import type { SeedRange } from "../../uses/ci/types.ts";
 
 /** The default of `--out`. */
 export const OUT_FOLDER = ".faultline";

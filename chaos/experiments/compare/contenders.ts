@@ -23,7 +23,7 @@ import { faultOf } from "../../faults/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { didYouMean } from "../../plan/problems.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
-import type { Place } from "../batch/types.ts";
+import type { Place } from "../../uses/ci/types.ts";
 
 export interface Conditions {
   readonly fault: string;

@@ -23,8 +23,8 @@ import { type Plan, planRun } from "../../plan/plan.ts";
 import { withOpenRate } from "../../plan/rate.ts";
 import { parseSites } from "../../plan/sites.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import { planRunner } from "../batch/plan-runs.ts";
-import type { Place } from "../batch/types.ts";
+import { planRunner } from "../../uses/ci/plan-runs.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import { type Conditions, type Entrant, entrantsOf } from "./contenders.ts";
 import { type Row, takeTurns } from "./turns.ts";
 

@@ -11,9 +11,9 @@ import { type Job, UnrecoverableError, WaitingError } from "#bullmq";
 import { type PackedFile, packFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { messageOf } from "../../../harness/support/errors.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import { type Jobs, openJobs } from "../batch/jobs.ts";
-import { planRunner } from "../batch/plan-runs.ts";
-import type { Place } from "../batch/types.ts";
+import { type Jobs, openJobs } from "../../uses/ci/jobs.ts";
+import { planRunner } from "../../uses/ci/plan-runs.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import { type Admitted, admit, type OwnSystems } from "./admit.ts";
 import { type PlanResult, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
 

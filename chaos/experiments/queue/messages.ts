@@ -6,7 +6,7 @@
 import * as v from "valibot";
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import { clusterLevelSchema } from "../../plan/system.ts";
-import type { SeedRange } from "../batch/types.ts";
+import type { SeedRange } from "../../uses/ci/types.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const CHECKED = ["pass", "fail", "unknown"] as const;

@@ -9,7 +9,7 @@ import { Worker } from "#bullmq";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { bedsOf, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
-import type { Place } from "../batch/types.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import type { OwnSystems } from "./admit.ts";
 import { JobRunner } from "./job-runner.ts";
 import { keyOf, type Lane, laneName, queueName } from "./lanes.ts";

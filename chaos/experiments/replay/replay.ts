@@ -7,7 +7,7 @@ import type { Verdict } from "../../../harness/record/types.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import type { RunPlan } from "../batch/plan-runs.ts";
+import type { RunPlan } from "../../uses/ci/plan-runs.ts";
 import { isSameReason, reasonOf } from "./reason.ts";
 import type { StoredRun, StoredVerdict } from "./stored-run.ts";
 

@@ -15,7 +15,7 @@ import { startSystem } from "../../../harness/systems/registry.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
-import type { RunPlan } from "../batch/plan-runs.ts";
+import type { RunPlan } from "../../uses/ci/plan-runs.ts";
 
 /** `isOver` is called between steps and can end the run. `rig` is null if it never started. */
 export async function simulate(

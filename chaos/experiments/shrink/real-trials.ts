@@ -6,8 +6,8 @@ import { rmSync } from "node:fs";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
 import type { Plan } from "../../plan/plan.ts";
-import type { RunPlan } from "../batch/plan-runs.ts";
-import type { Place } from "../batch/types.ts";
+import type { RunPlan } from "../../uses/ci/plan-runs.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import { reasonOf } from "../replay/reason.ts";
 import type { Failure } from "./shrink-plan.ts";
 

@@ -22,7 +22,7 @@ import { NAME_MAX, parseScenario } from "../../plan/scenario.ts";
 import { LOAD_FIELDS } from "../../plan/settings.ts";
 import { isFaultStep, type PlanStep } from "../../plan/steps.ts";
 import { workloadFor } from "../../plan/workloads.ts";
-import type { Place } from "../batch/types.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import type { Failure, Shrunk } from "./shrink-plan.ts";
 
 /** Paths and commands are relative to the working directory. */

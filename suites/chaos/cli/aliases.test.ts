@@ -6,7 +6,7 @@ import { Command } from "@commander-js/extra-typings";
 import t from "tap";
 import { faultOptions } from "../../../chaos/cli/cluster/fault-flags.ts";
 import { ALIASES, addAliases } from "../../../chaos/cli/shared/aliases.ts";
-import { settingsOf } from "../../../chaos/experiments/limits/question/settings.ts";
+import { settingsOf } from "../../../chaos/uses/distance/question/settings.ts";
 import { commandHere } from "./here.ts";
 
 /** A command line, and the options that the command then reads. */

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import t from "tap";
-import { probeClientOf } from "../../../chaos/live/console/latency-probe.ts";
+import { probeClientOf } from "../../../chaos/uses/cluster/console/latency-probe.ts";
 import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
 
 await t.test("the console requests a URL through the tunnel of a site", async (t) => {

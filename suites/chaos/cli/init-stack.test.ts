@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
+import { type RunFlags, readRequest } from "../../../chaos/uses/ci/run-request.ts";
 import { findComposeProgram } from "../../../harness/docker/file/config.ts";
 import { copySample, inProject } from "../../support/stacks.ts";
 import { scriptsOf } from "../../support/workflow.ts";

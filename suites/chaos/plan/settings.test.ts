@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { Command } from "@commander-js/extra-typings";
 import t from "tap";
 import { settingOptions } from "../../../chaos/cli/shared/setting-options.ts";
-import { prepareRuns, replayCommand } from "../../../chaos/experiments/batch/scenario-runs.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { type RunSettings, SETTINGS, type Setting } from "../../../chaos/plan/settings.ts";
+import { prepareRuns, replayCommand } from "../../../chaos/uses/ci/scenario-runs.ts";
 
 const place = { cwd: ".", env: {}, signal: new AbortController().signal };
 const ASKED = { name: "level2/kill-active", out: "", commit: "" };

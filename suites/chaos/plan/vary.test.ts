@@ -3,10 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import t from "tap";
-import { prepareCells } from "../../../chaos/experiments/batch/experiment.ts";
-import { planBatch } from "../../../chaos/experiments/batch/plan-batch.ts";
-import type { RunsAsked, ScenarioRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
 import { type Plan, parsePlan } from "../../../chaos/plan/plan.ts";
+import { prepareCells } from "../../../chaos/uses/ci/experiment.ts";
+import { planBatch } from "../../../chaos/uses/ci/plan-batch.ts";
+import type { RunsAsked, ScenarioRuns } from "../../../chaos/uses/ci/scenario-runs.ts";
 import { commandHere } from "../cli/here.ts";
 import { ARBITRARY_CASES, scenarioWith } from "../varied-cases.ts";
 

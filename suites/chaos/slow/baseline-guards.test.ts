@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { encodeSummary, readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
+import { encodeSummary, readIntactSummary } from "../../../chaos/uses/ci/summary-file.ts";
 import { commandHere } from "../cli/here.ts";
 
 const scenario = (slowMs: number) => `name: slow

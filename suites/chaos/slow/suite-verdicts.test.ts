@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
+import { readIntactSummary } from "../../../chaos/uses/ci/summary-file.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
 import { userProject } from "../../support/user-project.ts";
 

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import t from "tap";
-import { waitsIn } from "../../../chaos/experiments/batch/hangs.ts";
 import { OpenCalls } from "../../../chaos/run/suite/open-calls.ts";
 import { logLine, readTestLog, TEST_LOG_VARIABLE } from "../../../chaos/run/suite/test-log.ts";
+import { waitsIn } from "../../../chaos/uses/ci/hangs.ts";
 
 await t.test("a timeout keeps the calls that its teardown ends", async (t) => {
   const path = join(t.testdir(), "log");

@@ -4,7 +4,7 @@ import { checkOwnCalls, evaluateGates } from "../../../chaos/run/verdict/gates.t
 import { ownCallFigures, type TimedCall } from "../../../harness/check/recovery/own-calls.ts";
 import type { OwnCalls } from "../../../harness/record/own-calls.ts";
 import type { Gates, RunEvent } from "../../../harness/record/types.ts";
-import { entry } from "../batch/entries.ts";
+import { entry } from "../uses/ci/entries.ts";
 
 const FAULT = {
   at: 1e6,

@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { askCluster } from "../../../chaos/live/client.ts";
+import { askCluster } from "../../../chaos/uses/cluster/client.ts";
 import {
   type ClusterFile,
   clusterFolder,
   findCluster,
   readClusters,
-} from "../../../chaos/live/control/cluster-file.ts";
+} from "../../../chaos/uses/cluster/control/cluster-file.ts";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";

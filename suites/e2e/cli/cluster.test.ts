@@ -7,8 +7,8 @@ import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from "node:
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { drawAgain, renderCluster, statusLines } from "../../../chaos/cli/cluster/cluster-text.ts";
-import type { ClusterFile } from "../../../chaos/live/control/cluster-file.ts";
-import { type ClusterStatus, SECRET_HEADER } from "../../../chaos/live/control/control.ts";
+import type { ClusterFile } from "../../../chaos/uses/cluster/control/cluster-file.ts";
+import { type ClusterStatus, SECRET_HEADER } from "../../../chaos/uses/cluster/control/control.ts";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
 import { eventually, openClient } from "../local/echo.ts";
 import { BOTH_DUPLEX, FOLDER, isGone, isThere, json, start, until, up } from "./by-hand.ts";

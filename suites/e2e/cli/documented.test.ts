@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import { buildProgram } from "../../../chaos/cli/program.ts";
-import { clusterFolder, findCluster } from "../../../chaos/live/control/cluster-file.ts";
+import { clusterFolder, findCluster } from "../../../chaos/uses/cluster/control/cluster-file.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { fullSizeTest, sampled } from "../../support/size.ts";
 import { eventually, openClient } from "../local/echo.ts";

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { ClusterClient } from "../../../chaos/live/client.ts";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { eventLines } from "../../../harness/record/reader.ts";
 import { waitFor } from "../../support/command.ts";
 import { askGuest } from "../../support/guest.ts";

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { ClusterClient } from "../../../chaos/live/client.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { background, waitFor } from "../../support/command.ts";
 import { freePort } from "../../support/guest.ts";

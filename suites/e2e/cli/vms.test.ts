@@ -5,7 +5,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import type { VmStatus } from "../../../chaos/live/control/control.ts";
+import type { VmStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { eventually, openClient } from "../local/echo.ts";
 import { cwd, json, start, until, up } from "./by-hand.ts";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { PROTOCOL } from "../../../reports/console/view.ts";
 import { waitFor } from "../../support/command.ts";
 import {

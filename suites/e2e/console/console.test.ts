@@ -4,7 +4,7 @@ import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
-import { ClusterClient } from "../../../chaos/live/client.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
 import { PROTOCOL, UNAUTHORIZED } from "../../../reports/console/view.ts";
 import { NEEDS_BROWSER } from "../../support/browser.ts";
 import {

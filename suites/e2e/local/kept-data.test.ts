@@ -8,9 +8,12 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { askCluster } from "../../../chaos/live/client.ts";
-import { type ClusterFile, readClusters } from "../../../chaos/live/control/cluster-file.ts";
-import { startControlServer } from "../../../chaos/live/control/control-server.ts";
+import { askCluster } from "../../../chaos/uses/cluster/client.ts";
+import {
+  type ClusterFile,
+  readClusters,
+} from "../../../chaos/uses/cluster/control/cluster-file.ts";
+import { startControlServer } from "../../../chaos/uses/cluster/control/control-server.ts";
 import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
 import { requirePosix } from "../../../harness/bed/local/requirements.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t, { type Test } from "tap";
-import { clusterFolder, readClusters } from "../../../chaos/live/control/cluster-file.ts";
+import { clusterFolder, readClusters } from "../../../chaos/uses/cluster/control/cluster-file.ts";
 import { bind, reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { runBatch } from "../../../chaos/experiments/batch/run-batch.ts";
-import { prepareRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
+import { runBatch } from "../../../chaos/uses/ci/run-batch.ts";
+import { prepareRuns } from "../../../chaos/uses/ci/scenario-runs.ts";
 import { thisMachine } from "../../../harness/support/core-sets.ts";
 
 const cpus = thisMachine().cpus.slice(0, 2);

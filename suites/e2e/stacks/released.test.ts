@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import t from "tap";
-import { readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
+import { readIntactSummary } from "../../../chaos/uses/ci/summary-file.ts";
 import { unpacked } from "../../compat/fixtures.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";

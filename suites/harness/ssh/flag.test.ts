@@ -4,10 +4,10 @@
  */
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
-import { requireSiteQuestion } from "../../../chaos/experiments/limits/real-sites.ts";
 import { onSites } from "../../../chaos/plan/real-sites.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
+import { type RunFlags, readRequest } from "../../../chaos/uses/ci/run-request.ts";
+import { requireSiteQuestion } from "../../../chaos/uses/distance/real-sites.ts";
 import { readSites } from "../../../harness/bed/ssh/sites.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import t from "tap";
-import { ClusterClient } from "../../../chaos/live/client.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
 import { NEEDS_BROWSER } from "../../support/browser.ts";
 import { becomes, button, card, confirm, openConsole, shows } from "../../support/console.ts";
 

@@ -5,8 +5,8 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { ClusterClient } from "../../../chaos/live/client.ts";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { BIN, userProject } from "../../support/servers.ts";
 import { buildShellImage, needsImage } from "../../support/vm-image.ts";
 

@@ -1,6 +1,6 @@
 /** Questions of `faultline limits` that take hundreds of thousands of simulated commits. */
 import t from "tap";
-import { ask } from "../../chaos/slow/limits/support.ts";
+import { ask } from "../../chaos/uses/distance/slow/support.ts";
 
 t.setTimeout(600_000);
 

@@ -1,7 +1,7 @@
 /** A client outside Faultline times an application on a live cluster, at the limit of `limits`. */
 import { quantile } from "simple-statistics";
 import t from "tap";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { faultline } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import {

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
-import { allScenarios } from "../../../chaos/experiments/batch/select.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
+import { allScenarios } from "../../../chaos/uses/ci/select.ts";
 import { untimedCopy } from "../../support/untimed.ts";
 import { COMPARED_SCENARIOS } from "./compared.ts";
 

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook, eventually, ProtectedStack } from "../../support/protected-stack.ts";
 

@@ -1,6 +1,6 @@
 /** The ping of a protected Redis logs in with the service's password, and so waits for its load. */
 import t from "tap";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { waitFor } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { OutsideClient } from "../../support/outside/client.ts";

@@ -1,6 +1,6 @@
 /** Real MySQL, MongoDB and RabbitMQ as protected services, seen by a client outside Docker. */
 import t, { type Test } from "tap";
-import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
+import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import { waitFor } from "../../support/command.ts";
 import { skipWithoutDocker } from "../../support/docker.ts";
 import { type Connect, OutsideClient, type Span } from "../../support/outside/client.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { ClusterClient } from "../../../chaos/live/client.ts";
+import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { sum } from "../../../reports/model/lists.ts";

@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { median } from "simple-statistics";
-import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
-import { objectivesOf } from "../../../chaos/experiments/limits/question/settings.ts";
+import { findingsOf } from "../../../chaos/uses/distance/decision/findings.ts";
+import { objectivesOf } from "../../../chaos/uses/distance/question/settings.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";

@@ -1,10 +1,11 @@
 /**
  * Runs one plan in the program that this file belongs to, which may be a mutant or the original.
  */
-import { prepareRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
+
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import type { Level } from "../../../chaos/plan/system.ts";
 import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
+import { prepareRuns } from "../../../chaos/uses/ci/scenario-runs.ts";
 import { verdictOf } from "../../chaos/passes.ts";
 
 interface Turn {

@@ -71,7 +71,7 @@ const BUNDLES = {
   "host.js": "../node/main.js",
   "harness/cli.js": "../../chaos/cli/main.js",
   "harness/api.js": "../../chaos/index.js",
-  "harness/worker.js": "../../chaos/experiments/batch/worker.js",
+  "harness/worker.js": "../../chaos/uses/ci/worker.js",
 };
 
 /** Folder with a runnable copy; the caller removes it. Needs a fresh build. */

@@ -3,7 +3,7 @@ import { locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { surveySites } from "../../../../harness/bed/ssh/survey.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { nearestFolder } from "../../../../harness/support/nearest-folder.ts";
-import { factsOf } from "../../../experiments/limits/site-facts.ts";
+import { factsOf } from "../../../uses/distance/site-facts.ts";
 import type { Shell } from "../../shared/shell.ts";
 import type { Finding } from "./finding.ts";
 

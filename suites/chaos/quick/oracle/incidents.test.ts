@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import t from "tap";
-import { WRITE_PACE } from "../../../../chaos/live/incidents/pace.ts";
-import { IncidentTracker } from "../../../../chaos/live/incidents/tracker.ts";
-import { WriteLog } from "../../../../chaos/live/incidents/write-log.ts";
-import { WriteProbe } from "../../../../chaos/live/incidents/write-probe.ts";
+import { WRITE_PACE } from "../../../../chaos/uses/cluster/incidents/pace.ts";
+import { IncidentTracker } from "../../../../chaos/uses/cluster/incidents/tracker.ts";
+import { WriteLog } from "../../../../chaos/uses/cluster/incidents/write-log.ts";
+import { WriteProbe } from "../../../../chaos/uses/cluster/incidents/write-probe.ts";
 import { longestOf } from "../../../../harness/check/recovery/gaps.ts";
 import { type TimedWrite, waitsOf } from "../../../../harness/check/recovery/probe-waits.ts";
 import {

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { compareWithBaseline } from "../../../../chaos/experiments/batch/baseline.ts";
 import { recheckRun } from "../../../../chaos/run/verdict/recheck.ts";
+import { compareWithBaseline } from "../../../../chaos/uses/ci/baseline.ts";
 import { RUN_FILES } from "../../../../harness/record/run-folder.ts";
 import type { HistoryLine, RunEvent, VerdictDocument } from "../../../../harness/record/types.ts";
 import type { RunEntry } from "../../../../reports/ci/summary.ts";

@@ -6,8 +6,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { allScenarios } from "../../../../chaos/experiments/batch/select.ts";
 import { expectingViolation } from "../../../../chaos/run/verdict/registry.ts";
+import { allScenarios } from "../../../../chaos/uses/ci/select.ts";
 import { readVerdict } from "../../../../harness/record/verdict-file.ts";
 import {
   type SystemComparison,

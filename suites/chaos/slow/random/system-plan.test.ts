@@ -7,12 +7,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { prepareRuns, type RunsAsked } from "../../../../chaos/experiments/batch/scenario-runs.ts";
 import { applyToRandomPlan } from "../../../../chaos/plan/apply-settings.ts";
 import type { Plan } from "../../../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../../chaos/random/draw-plan.ts";
 import { faultKindsOf } from "../../../../chaos/random/system-plan.ts";
+import { prepareRuns, type RunsAsked } from "../../../../chaos/uses/ci/scenario-runs.ts";
 import { loadSystem } from "../../../../harness/systems/registry.ts";
 import { HUNG_AFTER_MS } from "../../../support/hung.ts";
 

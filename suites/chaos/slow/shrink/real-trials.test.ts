@@ -5,7 +5,6 @@
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import type { RunPlan } from "../../../../chaos/experiments/batch/plan-runs.ts";
 import { RealTrials } from "../../../../chaos/experiments/shrink/real-trials.ts";
 import { shrinkPlan } from "../../../../chaos/experiments/shrink/shrink-plan.ts";
 import { scenarioText } from "../../../../chaos/experiments/shrink/write-shrunk.ts";
@@ -14,6 +13,7 @@ import { scenarioFrom } from "../../../../chaos/plan/scenario.ts";
 import { nameOfStep } from "../../../../chaos/plan/steps.ts";
 import { randomScenarioFor } from "../../../../chaos/random/system-plan.ts";
 import type { RunOutcome } from "../../../../chaos/run/run.ts";
+import type { RunPlan } from "../../../../chaos/uses/ci/plan-runs.ts";
 
 const steps = ["pause-host", "isolate-host", "restart-host"].map((fault) => ({
   when: { after: "recovered" },

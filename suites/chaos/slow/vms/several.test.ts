@@ -4,13 +4,13 @@
  */
 
 import t from "tap";
-import { vmFieldsOf } from "../../../../chaos/live/up.ts";
 import { parseClusterSpec } from "../../../../chaos/plan/topology.ts";
 import { bedStarter } from "../../../../chaos/run/beds.ts";
 import { runScenario } from "../../../../chaos/run/run.ts";
 import { evidenceOf } from "../../../../chaos/run/verdict/evidence.ts";
 import { judge } from "../../../../chaos/run/verdict/judge.ts";
 import { recheckRun } from "../../../../chaos/run/verdict/recheck.ts";
+import { vmFieldsOf } from "../../../../chaos/uses/cluster/up.ts";
 import { linesOfVm } from "../../../../harness/record/by-vm.ts";
 import { readEvents, readHistory } from "../../../../harness/record/reader.ts";
 import type { HistoryLine } from "../../../../harness/record/types.ts";

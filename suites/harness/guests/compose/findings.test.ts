@@ -1,6 +1,6 @@
 /** What results and `status` say about the members of a compose guest. */
 import t from "tap";
-import { memberAlerts, memberFacts, withMembers } from "../../../../chaos/live/members.ts";
+import { memberAlerts, memberFacts, withMembers } from "../../../../chaos/uses/cluster/members.ts";
 import type { AcknowledgedWrite } from "../../../../harness/check/durability/read-back.ts";
 import { checkMembers } from "../../../../harness/check/native/members.ts";
 import { describeUnflushed } from "../../../../harness/check/native/unflushed.ts";

@@ -1,8 +1,8 @@
 /** Tests the rule that merges the cases of a `faultline limits` question into its answer. */
 import fc from "fast-check";
 import t from "tap";
-import { type Assumed, merge } from "../../../../chaos/experiments/limits/decision/cases.ts";
-import { ofRequirement } from "../../../../chaos/experiments/limits/decision/decision.ts";
+import { type Assumed, merge } from "../../../../chaos/uses/distance/decision/cases.ts";
+import { ofRequirement } from "../../../../chaos/uses/distance/decision/decision.ts";
 import type { Answer } from "../../../../reports/limits/curves.ts";
 
 const judged = (answer: Answer) => ofRequirement("a case", answer, null);

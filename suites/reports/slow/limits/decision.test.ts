@@ -6,11 +6,11 @@
  * samples decide as they are. parts.test.ts tests the estimate.
  */
 import t from "tap";
-import { decide } from "../../../../chaos/experiments/limits/decision/decision.ts";
-import { findingsOf } from "../../../../chaos/experiments/limits/decision/findings.ts";
-import { nextLook } from "../../../../chaos/experiments/limits/measurement/looks.ts";
-import { objectivesOf } from "../../../../chaos/experiments/limits/question/settings.ts";
-import { nextRtt } from "../../../../chaos/experiments/limits/search.ts";
+import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
+import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
+import { nextLook } from "../../../../chaos/uses/distance/measurement/looks.ts";
+import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
+import { nextRtt } from "../../../../chaos/uses/distance/search.ts";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
 import { DOUBTS } from "../../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../../reports/limits/direct-answer.ts";

@@ -1,11 +1,11 @@
 /** No decision of `faultline limits` breaks a physical law, on seeded synthetic machines and links. */
 import fc from "fast-check";
 import t from "tap";
-import { resyncRateOf } from "../../../../chaos/experiments/limits/decision/capacity.ts";
-import { costOf } from "../../../../chaos/experiments/limits/decision/cost.ts";
-import { decide } from "../../../../chaos/experiments/limits/decision/decision.ts";
-import { BacklogWatch } from "../../../../chaos/experiments/limits/measurement/backlog.ts";
-import { objectivesOf } from "../../../../chaos/experiments/limits/question/settings.ts";
+import { resyncRateOf } from "../../../../chaos/uses/distance/decision/capacity.ts";
+import { costOf } from "../../../../chaos/uses/distance/decision/cost.ts";
+import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
+import { BacklogWatch } from "../../../../chaos/uses/distance/measurement/backlog.ts";
+import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { MEASURED, point } from "./support.ts";

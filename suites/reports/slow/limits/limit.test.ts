@@ -5,13 +5,13 @@
  */
 import fc from "fast-check";
 import t from "tap";
-import { findingsOf } from "../../../../chaos/experiments/limits/decision/findings.ts";
+import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
 import {
   driftOf,
   MachineWatch,
   overloadOf,
-} from "../../../../chaos/experiments/limits/measurement/overload.ts";
-import { objectivesOf } from "../../../../chaos/experiments/limits/question/settings.ts";
+} from "../../../../chaos/uses/distance/measurement/overload.ts";
+import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { answerOf } from "../../../../reports/limits/direct-answer.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { warningsOf } from "../../../../reports/limits/warnings.ts";

@@ -1,8 +1,8 @@
 /** Tests the estimate of a latency from its parts, on synthetic machines of different speeds. */
 import t from "tap";
-import { decide } from "../../../../chaos/experiments/limits/decision/decision.ts";
-import { findingsOf } from "../../../../chaos/experiments/limits/decision/findings.ts";
-import { objectivesOf } from "../../../../chaos/experiments/limits/question/settings.ts";
+import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
+import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
+import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
 import { reasonsOf } from "../../../../reports/limits/direct-answer.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";

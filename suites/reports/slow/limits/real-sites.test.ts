@@ -1,7 +1,7 @@
 /** Tests what the reports of `faultline limits --ssh` say about the user's own sites. */
 import t from "tap";
-import { findingsOf } from "../../../../chaos/experiments/limits/decision/findings.ts";
-import { objectivesOf } from "../../../../chaos/experiments/limits/question/settings.ts";
+import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
+import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { warningsOf } from "../../../../reports/limits/warnings.ts";
 import { point, sweepOf } from "./support.ts";
 

@@ -7,7 +7,7 @@
  * Do not tune an error to these questions: they would then predict nothing.
  */
 import { median, quantile } from "simple-statistics";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
+import type { SweepFlags } from "../../../../chaos/uses/distance/question/flags.ts";
 import type { Bench } from "../bench.ts";
 import { runLimits } from "../planning.ts";
 import { fact, type Row } from "../row.ts";

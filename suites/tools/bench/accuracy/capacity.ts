@@ -5,10 +5,10 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { resyncTimesOf } from "../../../../chaos/experiments/limits/decision/capacity.ts";
+import { resyncTimesOf } from "../../../../chaos/uses/distance/decision/capacity.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { describeBitRate, describeBytes, describeTime } from "../../../../reports/limits/units.ts";
-import { pingFile } from "../../../chaos/slow/limits/support.ts";
+import { pingFile } from "../../../chaos/uses/distance/slow/support.ts";
 import type { Bench } from "../bench.ts";
 import { runLimits } from "../planning.ts";
 import { fact, type Row, within } from "../row.ts";

@@ -4,11 +4,11 @@
  * Usage: unshare --net --mount node cell.js <Cell as JSON> <built packet-link.c> <empty folder>
  */
 import { join } from "node:path";
-import { resyncSpecOf } from "../../../../chaos/experiments/limits/measurement/resync-trial.ts";
-import { runPoint } from "../../../../chaos/experiments/limits/measurement/run-point.ts";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
-import { settingsOf } from "../../../../chaos/experiments/limits/question/settings.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
+import { resyncSpecOf } from "../../../../chaos/uses/distance/measurement/resync-trial.ts";
+import { runPoint } from "../../../../chaos/uses/distance/measurement/run-point.ts";
+import type { SweepFlags } from "../../../../chaos/uses/distance/question/flags.ts";
+import { settingsOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { prepareNamespaces, startPacketLink } from "./packet-link.ts";
 
 export interface Cell {

@@ -1,7 +1,7 @@
 /** Asks `faultline limits` about an objective on either side of a measured latency. */
-import { intervalOf } from "../../../../chaos/experiments/limits/decision/figure.ts";
-import { statisticOf } from "../../../../chaos/experiments/limits/decision/samples.ts";
-import { flagOf, type SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { intervalOf } from "../../../../chaos/uses/distance/decision/figure.ts";
+import { statisticOf } from "../../../../chaos/uses/distance/decision/samples.ts";
+import { flagOf, type SweepFlags } from "../../../../chaos/uses/distance/question/flags.ts";
 import type { Interval } from "../../../../reports/limits/curves.ts";
 import { type LatencyMetric, nameOf } from "../../../../reports/limits/objective.ts";
 import { runLimits } from "../planning.ts";

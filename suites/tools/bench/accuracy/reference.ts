@@ -3,22 +3,19 @@
  * `faultline limits`. The clients talk to the guest or system itself, and nothing is estimated.
  */
 
-import { Load } from "../../../../chaos/experiments/limits/measurement/clients.ts";
-import { impaired } from "../../../../chaos/experiments/limits/measurement/conditions.ts";
-import { countFailovers } from "../../../../chaos/experiments/limits/measurement/failovers.ts";
-import { requestsOf } from "../../../../chaos/experiments/limits/measurement/latency.ts";
+import { planOf } from "../../../../chaos/run/suite/options.ts";
+import { Load } from "../../../../chaos/uses/distance/measurement/clients.ts";
+import { impaired } from "../../../../chaos/uses/distance/measurement/conditions.ts";
+import { countFailovers } from "../../../../chaos/uses/distance/measurement/failovers.ts";
+import { requestsOf } from "../../../../chaos/uses/distance/measurement/latency.ts";
 import {
   loadOptionsOf,
   planOfPoint,
-} from "../../../../chaos/experiments/limits/measurement/run-point.ts";
-import {
-  type Context,
-  startTestbed,
-} from "../../../../chaos/experiments/limits/measurement/testbed.ts";
-import { TimedRequests } from "../../../../chaos/experiments/limits/measurement/timed.ts";
-import type { SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
-import { settingsOf } from "../../../../chaos/experiments/limits/question/settings.ts";
-import { planOf } from "../../../../chaos/run/suite/options.ts";
+} from "../../../../chaos/uses/distance/measurement/run-point.ts";
+import { type Context, startTestbed } from "../../../../chaos/uses/distance/measurement/testbed.ts";
+import { TimedRequests } from "../../../../chaos/uses/distance/measurement/timed.ts";
+import type { SweepFlags } from "../../../../chaos/uses/distance/question/flags.ts";
+import { settingsOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 

@@ -4,8 +4,8 @@
  * Usage: unshare --net --mount node turns.js <TurnsJob as JSON> <built packet-link.c> <empty folder>
  */
 import { join } from "node:path";
-import { idleMsAt } from "../../../../chaos/experiments/limits/measurement/calibration.ts";
-import { read, type SweepFlags } from "../../../../chaos/experiments/limits/question/flags.ts";
+import { idleMsAt } from "../../../../chaos/uses/distance/measurement/calibration.ts";
+import { read, type SweepFlags } from "../../../../chaos/uses/distance/question/flags.ts";
 import { prepareNamespaces, startPacketLink } from "./packet-link.ts";
 import { withReference } from "./reference.ts";
 

@@ -6,9 +6,9 @@
  */
 import t from "tap";
 import { healthLines } from "../../../../../chaos/cli/cluster/vm-text.ts";
-import { healthAlerts } from "../../../../../chaos/live/alerts/alerts.ts";
-import { healthOf, runningLevelOf } from "../../../../../chaos/live/status.ts";
 import { parseClusterSpec } from "../../../../../chaos/plan/topology.ts";
+import { healthAlerts } from "../../../../../chaos/uses/cluster/alerts/alerts.ts";
+import { healthOf, runningLevelOf } from "../../../../../chaos/uses/cluster/status.ts";
 import type { MakeCore } from "../../../../../harness/systems/pair/sim/core.ts";
 import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";
 import { createHost } from "../../../../../node/core/pair/host/host.ts";
