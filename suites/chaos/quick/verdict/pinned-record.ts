@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { recheckRun } from "../../../../chaos/run/verdict/recheck.ts";
 import { compareWithBaseline } from "../../../../chaos/uses/ci/baseline.ts";
+import { canonicalJson } from "../../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../../harness/record/run-folder.ts";
 import type { HistoryLine, RunEvent, VerdictDocument } from "../../../../harness/record/types.ts";
 import type { RunEntry } from "../../../../reports/ci/summary.ts";
@@ -98,9 +99,10 @@ const EDITS: Readonly<Record<string, Edit>> = {
   repeat: () => ({}),
 };
 
+/** @param name of a pinned record, or the absolute path of another gzipped one */
 export function readPinned(name: string): Pinned {
   const read = (file: string): string =>
-    gunzipSync(readFileSync(join(PINNED, name, `${file}.gz`))).toString();
+    gunzipSync(readFileSync(resolve(PINNED, name, `${file}.gz`))).toString();
   const linesOf = (file: string): unknown =>
     JSON.parse(`[${read(file).trim().split("\n").join()}]`);
   return {
@@ -111,7 +113,7 @@ export function readPinned(name: string): Pinned {
 }
 
 /** Checks the edited record in the folder `scratch`, as `faultline check` does. */
-async function verdictOf(
+export async function verdictOf(
   pinned: Pinned,
   commands: readonly string[],
   scratch: string,
@@ -128,11 +130,10 @@ async function verdictOf(
 }
 
 export async function resultOf(
-  pinned: Pinned,
+  run: VerdictDocument,
   commands: readonly string[],
   scratch: string,
 ): Promise<string> {
-  const run = await verdictOf(pinned, commands, scratch);
   const paths = commands.flatMap((command) => /^show (.*)/.exec(command)?.[1] ?? []);
   const figures = paths.map((path) => `${path}: ${figureOf(run, path)}`);
   const said = commands
@@ -189,4 +190,12 @@ function figureOf(run: VerdictDocument, path: string): string {
   let value: unknown = run;
   for (const field of path.split(".")) value = Reflect.get(Object(value) as object, field);
   return typeof value === "number" ? String(Number(value.toPrecision(3))) : JSON.stringify(value);
+}
+
+/** The whole verdict, with a line for each field and for each entry of a list. */
+export function linesOfVerdict(run: VerdictDocument): readonly string[] {
+  return Object.entries(run)
+    .filter(([, value]) => value !== undefined)
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .flatMap(([field, value]) => [value].flat().map((one) => `${field}: ${canonicalJson(one)}`));
 }
