@@ -155,7 +155,8 @@ interface HarnessEvents {
   "guest-load": { isBusy: boolean };
   /**
    * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
-   * `status` is that of its exit.
+   * `status` is that of its exit. Each boot begins with `waiting`, and each start leaves the
+   * member's health unknown. `left-down`: this boot will not start it.
    */
   "guest-member": {
     member: string;
@@ -168,8 +169,15 @@ interface HarnessEvents {
       | "unhealthy"
       | "restarting"
       | "completed"
-      | "exited";
+      | "exited"
+      | "left-down";
     status?: number;
+    /** With `waiting`, since 0.11.0. A member that turns out to be a job later is `completed`. */
+    hasCheck?: boolean;
+    isJob?: boolean;
+    /** With `left-down`: it has no policy that Docker would start, or its `dependency` failed. */
+    cause?: "restart-policy" | "dependency";
+    dependency?: string;
   };
   /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
   "guest-data": { outside: readonly string[] };

@@ -4,6 +4,8 @@
  */
 import type { Report } from "./supervisor.ts";
 
+const ENDS_WAIT = ["started", "listening", "completed", "exited", "left-down"];
+
 export class Members {
   /** Resolves once the supervisor lets clients in. */
   readonly ready: Promise<void>;
@@ -34,12 +36,17 @@ export class Members {
     }
   }
 
-  #takeState(member: string, [state = "", status]: readonly string[]): void {
-    if (["started", "listening", "completed"].includes(state)) this.#awaited.delete(member);
-    this.#report("guest-member", {
-      member,
-      state,
-      ...(status !== undefined && { status: Number(status) }),
-    });
+  #takeState(member: string, [state = "", ...details]: readonly string[]): void {
+    if (ENDS_WAIT.includes(state)) this.#awaited.delete(member);
+    this.#report("guest-member", { member, state, ...fieldsOf(state, details) });
   }
+}
+
+function fieldsOf(state: string, details: readonly string[]): Readonly<Record<string, unknown>> {
+  const [first, second] = details;
+  if (state === "waiting")
+    return { hasCheck: details.includes("has-check"), isJob: details.includes("is-job") };
+  if (state === "left-down")
+    return { cause: first, ...(second !== undefined && { dependency: second }) };
+  return first === undefined ? {} : { status: Number(first) };
 }

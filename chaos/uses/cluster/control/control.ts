@@ -52,6 +52,7 @@ export interface MemberStatus {
     | "healthy"
     | "unhealthy"
     | "restarting"
+    | "left-down"
     | "completed"
     | "exited";
   /** Present while it is restarting, and once it has exited. */

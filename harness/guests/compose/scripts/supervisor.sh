@@ -24,6 +24,16 @@ crun="crun --root $run/crun --cgroup-manager=disabled"
 say() { echo "faultline: $1: $2"; }
 report() { echo "member $*" >&4; }
 
+# A member's first report in each boot also says what it is.
+report_waiting() {
+  local own="$data/layers/$name" traits=
+  if [ -e "$plan/members/$name/check.json" ]; then
+    if [ "$boot" != vm ] || [ -e "$own/healthy-$instance" ]; then traits=" has-check"; fi
+  fi
+  if [ "$job" = yes ] || [ -e "$own/completed-$instance" ]; then traits="$traits is-job"; fi
+  report "$name" "waiting$traits"
+}
+
 # A condition is a pipe, whose readers block until it has a writer. Nothing polls.
 await() { : <"$run/members/$1"; }
 reach() {
@@ -96,7 +106,8 @@ for name in $members; do
   mkdir -p "$run/members/$name"
   cd "$run/members/$name"
   mkfifo started checked healthy open ended completed input
-  report "$name" waiting
+  . "$plan/members/$name/settings"
+  report_waiting
 done
 cd /
 . "$plan/storage"
