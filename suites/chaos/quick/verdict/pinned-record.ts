@@ -14,7 +14,7 @@ import { audited } from "../../run/audited.ts";
 export const PINNED = resolve("suites/chaos/quick/verdict/pinned");
 
 interface Pinned {
-  readonly plan: { readonly topology?: object };
+  readonly plan: { readonly topology?: object; readonly steps?: readonly object[] };
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
   /** Follows the history's last line. */
@@ -29,6 +29,10 @@ const EDITS: Readonly<Record<string, Edit>> = {
   topology: ({ plan }, fields) => ({
     plan: { ...plan, topology: { ...plan.topology, ...(JSON.parse(fields) as object) } },
   }),
+  steps: ({ plan }, fields) => {
+    const steps = plan.steps?.map((step) => ({ ...step, ...(JSON.parse(fields) as object) })) ?? [];
+    return { plan: { ...plan, steps } };
+  },
   event: ({ events }, fields) => {
     const event = { at: 0, source: "harness", ...(JSON.parse(fields) as object) } as RunEvent;
     return { events: [...events, event] };
@@ -68,6 +72,17 @@ const EDITS: Readonly<Record<string, Edit>> = {
         : line,
     ),
   }),
+  /** Each operation that fails after the first fault gets this error. */
+  "refuse-after-fault": ({ lines, events }, error) => {
+    const faultAt = events.find(({ what }) => what === "fault")?.at ?? 0;
+    return {
+      lines: lines.map((line) =>
+        "error" in line && line.at > faultAt
+          ? { type: "fail", at: line.at, process: line.process, op: line.op, error: error.trim() }
+          : line,
+      ),
+    };
+  },
   /** One reply, soon after the last heal, becomes a status 429. */
   "limit-once": ({ lines, events }) => {
     const healedAt = events.findLast(({ what }) => what === "fault")?.at ?? 0;
