@@ -152,7 +152,7 @@ interface HarnessEvents {
   application: { services: readonly string[]; site: "a" | "b" | null };
   /** A checkpointed VM has called this name or address outside itself, and was refused. */
   "guest-outgoing": { target: string };
-  "guest-load": { isBusy: boolean };
+  "guest-load": { isBusy: boolean; busyShare?: number };
   /**
    * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
    * `status` is that of its exit. Each boot begins with `waiting`, and each start leaves the

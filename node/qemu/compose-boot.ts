@@ -50,7 +50,10 @@ export class ComposeBoot {
     if (kind === "mounted" && this.#supervisor.phase === "booting")
       this.#supervisor.enter("starting");
     if (kind === "exit") this.#exitStatus = status;
-    if (kind === "load") this.#report("guest-load", { isBusy: status === "busy" });
+    if (kind === "load") {
+      const busyShare = Number(status) / 100;
+      this.#report("guest-load", { isBusy: busyShare > 0.5, busyShare });
+    }
     this.isReady ||= kind === "ready";
     this.#members.take(line);
   }

@@ -12,6 +12,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-log",
   "guest-data",
   "guest-disk-wait",
+  "guest-load",
   "guest-progress",
   "guest-io",
   "guest-volume",

@@ -44,17 +44,20 @@ watch_memory() {
   [ $((20 * available)) -gt "$total" ] || echo f >/proc/sysrq-trigger
 }
 
-# Tells a VM that is overloaded from one that hangs. It is busy if it idled for under half a period.
+# Tells a VM that is overloaded from one that hangs. Every period reports the percentage of its time
+# in which the processor did not idle, so a frozen VM falls silent.
 watch_processor() {
-  local load=idle
-  read -r _ _ _ _ idle_ticks _ </proc/stat
-  [ $((idle_ticks - ${last_ticks:-0})) -ge 100 ] || load=busy
-  [ "$load" = "${last_load:-}" ] || echo "load $load" >&4
-  last_ticks=$idle_ticks
-  last_load=$load
+  local user nice system idle iowait irq softirq steal busy
+  read -r _ user nice system idle iowait irq softirq steal _ </proc/stat
+  busy=$((user + nice + system + iowait + irq + softirq + steal))
+  echo "load $((100 * (busy - last_busy) / (busy - last_busy + idle - last_idle + 1)))" >&4
+  last_busy=$busy
+  last_idle=$idle
 }
+last_busy=0
+last_idle=0
 
-# The pipe is a timer that needs no process. Its period has 200 ticks.
+# The pipe is a timer that needs no process.
 mkfifo /tmp/timer
 # shellcheck disable=SC3045
 until read -r -t 2 _; do
