@@ -12,7 +12,7 @@ mount -t tmpfs tmpfs /dev/shm
 until [ -e /dev/vport0p2 ]; do usleep 10000; done
 exec >/dev/vport0p1 2>&1 4<>/dev/vport0p2
 status=0
-trap 'status=$?; sync; echo "exit $status" >&4; sleep 0.2; reboot -f' EXIT
+trap 'status=$?; sync; [ $status = 0 ] || echo "failed vm" >&4; echo "exit $status" >&4; sleep 0.2; reboot -f' EXIT
 
 mount -t ext4 -o noatime,noinit_itable /dev/vda /volume
 mount -t ext4 -o ro /dev/vdc /.faultline/roots/whole
@@ -32,7 +32,7 @@ mkfifo $run/end
 {
   # A read ends without a line while no host is connected.
   until read -r _ <&4; do sleep 1; done
-  echo stop >$run/end
+  until echo stop >$run/end; do sleep 0.1; done
   # Docker may kill the host before every member has stopped.
   while sleep 1; do sync; done
 } &
