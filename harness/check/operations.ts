@@ -4,6 +4,7 @@
  */
 
 import { isKeyValueResult } from "../record/parse.ts";
+import type { RequestDetails } from "../record/request-details.ts";
 import type {
   HistoryEvent,
   HistoryLine,
@@ -43,6 +44,11 @@ export interface Operation {
   readonly node?: string;
   readonly invokedAt: Micros;
   readonly end: OperationEnd;
+  /** When the client gave up on an indeterminate operation. Absent if it never did. */
+  readonly abandonedAt?: Micros;
+  /** It repeats an earlier write of the same key and value. */
+  readonly isRetry?: true;
+  readonly details?: RequestDetails;
 }
 
 /** A key-value operation, or one that a workload defines. */
@@ -71,7 +77,7 @@ export function isKeyValue(operation: AnyOperation): operation is Operation {
  * @throws HarnessError BAD_RECORD unless each has one invocation and at most one later completion
  */
 export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOperation[] {
-  const found = new Map<number, { invoke: Invoke; end: OperationEnd<Json> | null }>();
+  const found = new Map<number, { invoke: Invoke; end: Completion | null }>();
   for (const line of lines) {
     if (line.type === "invoke") {
       if (found.has(line.op)) throw malformed(line.op, "is invoked twice");
@@ -84,7 +90,7 @@ export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOper
       const isBuiltIn = entry.invoke.workload === undefined;
       if (line.type === "ok" && isBuiltIn && !isKeyValueResult(line.value))
         throw malformed(line.op, "must return a string, null or an array of strings");
-      entry.end = endOf(line);
+      entry.end = line;
     }
   }
   return [...found.values()].map(({ invoke, end }) => ({
@@ -97,7 +103,10 @@ export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOper
     role: invoke.role,
     site: invoke.site ?? null,
     invokedAt: invoke.at,
-    end: end ?? { kind: "info" },
+    end: end === null ? { kind: "info" } : endOf(end),
+    ...(end?.type === "info" && { abandonedAt: end.at }),
+    ...(end?.details && { details: end.details }),
+    ...(invoke.isRetry && { isRetry: true }),
     ...(invoke.node === undefined ? {} : { node: invoke.node }),
     ...(invoke.workload === undefined ? {} : { workload: invoke.workload }),
   }));
@@ -128,8 +137,9 @@ export function phaseStart(
 }
 
 type Invoke = Extract<HistoryEvent, { type: "invoke" }>;
+type Completion = Exclude<HistoryEvent, { type: "invoke" }>;
 
-function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd<Json> {
+function endOf(line: Completion): OperationEnd<Json> {
   if (line.type === "ok") return { kind: "ok", at: line.at, value: line.value };
   if (line.type === "fail") return { kind: "fail", at: line.at, error: line.error };
   return { kind: "info", error: line.error };

@@ -1,4 +1,4 @@
-/** Numbers in the checkers' messages. */
+/** Numbers and names in the checkers' messages. */
 
 /** `12,345`. */
 export function grouped(count: number): string {
@@ -8,6 +8,11 @@ export function grouped(count: number): string {
 /** `1 block`, `12,345 blocks`. */
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${grouped(count)} ${count === 1 ? one : many}`;
+}
+
+/** `"read", "read-ledger"`. */
+export function quotedNames(names: readonly string[]): string {
+  return names.map((name) => `"${name}"`).join(", ");
 }
 
 export function milliseconds(micros: number): string {

@@ -3,7 +3,9 @@
  * reason, to which the caller adds the file and line number.
  */
 
+import * as v from "valibot";
 import { asRunEvent } from "./events.ts";
+import { requestDetailsSchema } from "./request-details.ts";
 import {
   type HistoryEvent,
   type HistoryLine,
@@ -96,18 +98,21 @@ function parseOperation(
   type: HistoryEvent["type"],
   at: number,
 ): Parsed<HistoryLine> {
-  const { process, op, value, error, workload, body } = fields;
+  const { process, op, value, error, workload, body, details } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
   if (type === "invoke") return parseInvoke(fields, { at, process, op });
+  if (details !== undefined && !v.is(requestDetailsSchema, details))
+    return wrong('"details" must be those of a request file (docs/reference/record.md)');
+  const common = { at, process, op, ...(details && { details }) };
   if (type === "ok") {
-    const line = { type, at, process, op, value: (value ?? null) as Json };
+    const line = { type, ...common, value: (value ?? null) as Json };
     if (typeof workload === "string") return right({ ...line, workload });
     if (isKeyValueResult(line.value)) return right(line);
     return wrong('"value" must be a string, null or an array of strings');
   }
   if (typeof error !== "string") return wrong('"error" must be a string');
-  return right({ type, at, process, op, error, ...(typeof body === "string" && { body }) });
+  return right({ type, ...common, error, ...(typeof body === "string" && { body }) });
 }
 
 function parseInvoke(
@@ -139,7 +144,8 @@ function parseInvoke(
   if (value === null && (f === "write" || f === "append" || f === "cas")) {
     return wrong(`"value" of a ${f} must be a string`);
   }
-  const placed = { type: "invoke", ...common, f, key, value, role, ...labels } as const;
+  const retry = fields["isRetry"] === true && ({ isRetry: true } as const);
+  const placed = { type: "invoke", ...common, f, key, value, role, ...retry, ...labels } as const;
   if (f !== "cas") return right(placed);
   if (expected !== null && typeof expected !== "string") {
     return wrong('"expected" of a cas must be a string or null');

@@ -16,6 +16,7 @@ import type { Concern, Excuse } from "./excuse.ts";
 import type { GateName } from "./gate-names.ts";
 import type { Loss } from "./loss.ts";
 import type { OwnCalls } from "./own-calls.ts";
+import type { RequestDetails } from "./request-details.ts";
 import type { Variation } from "./variation.ts";
 
 export const RECORD_SCHEMA = 1;
@@ -55,6 +56,8 @@ export type HistoryEvent = {
   readonly process: number;
   /** Number of the operation, unique in the history. */
   readonly op: number;
+  /** On the end of a request file's operation. */
+  readonly details?: RequestDetails;
 } & (
   | (Invocation & {
       readonly workload?: undefined;
@@ -76,6 +79,8 @@ interface Invocation {
   readonly key: string;
   /** Whether an operation of the workload's own changes data. Absent if it does not say. */
   readonly isWrite?: boolean;
+  /** It repeats an earlier write of the same key and value, which was not acknowledged. */
+  readonly isRetry?: true;
   /** For `cas` only: the value to replace; null if the key must be absent. */
   readonly expected?: string | null;
   /**

@@ -4,15 +4,17 @@
  */
 import type { Socket } from "node:net";
 import type { EventFields } from "../record/event-fields.ts";
+import type { RequestDetails } from "../record/request-details.ts";
 import type { Json, Micros } from "../record/types.ts";
 
 /** `body` is the start of the HTTP reply that reported the failure. */
-export type Ending =
+export type Ending = { readonly details?: RequestDetails } & (
   | { readonly kind: "ok"; readonly value: Json }
   /** Definitely did not happen. */
   | { readonly kind: "fail"; readonly error: string; readonly body?: string }
   /** Indeterminate: may have happened, or may still happen. */
-  | { readonly kind: "info"; readonly error: string; readonly body?: string };
+  | { readonly kind: "info"; readonly error: string; readonly body?: string }
+);
 
 /** An IP address or host name, and a TCP port. */
 export interface Address {

@@ -12,6 +12,8 @@ interface Common {
   readonly role: "probe" | "load" | "readback";
   readonly expected?: string | null;
   readonly isWrite?: boolean;
+  /** It repeats an earlier write of the same key and value, which was not acknowledged. */
+  readonly isRetry?: true;
 }
 
 export interface KeyValueChoice extends Common {

@@ -5,7 +5,13 @@
  */
 
 import { invariant } from "../../node/core/invariant.ts";
-import { ABORTED, type HistoryLine, type HistoryPhase, type Micros } from "../record/types.ts";
+import {
+  ABORTED,
+  type HistoryEvent,
+  type HistoryLine,
+  type HistoryPhase,
+  type Micros,
+} from "../record/types.ts";
 import type { SystemSession } from "../rig/connection.ts";
 import { hideSecrets } from "../support/secrets.ts";
 import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
@@ -133,7 +139,8 @@ class RecordedSlot implements Slot {
     book.counts[ending.kind] += 1;
     book.inFlight -= 1;
     if (isWrite(choice)) book.inFlightWrites -= 1;
-    book.write(endLine(ending, choice, { at: book.now(), process, op }));
+    const line = endLine(ending, choice, { at: book.now(), process, op });
+    book.write(ending.details === undefined ? line : { ...line, details: ending.details });
     ended(ending);
   }
 }
@@ -148,7 +155,7 @@ function endLine(
   ending: Ending,
   { workload }: Choice,
   common: { readonly at: Micros; readonly process: number; readonly op: number },
-): HistoryLine {
+): HistoryEvent {
   if (ending.kind !== "ok") {
     const failed = { type: ending.kind, ...common, error: hideSecrets(ending.error) };
     return ending.body ? { ...failed, body: excerptOf(ending.body) } : failed;

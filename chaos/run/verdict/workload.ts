@@ -5,14 +5,13 @@
  */
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";
-import { checkDuplicates } from "../../../harness/check/durability/duplicates.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
+import { checkRequestFile } from "../../../harness/check/durability/request-file.ts";
 import {
   type AnyOperation,
   allOperationsOf,
   isKeyValue,
 } from "../../../harness/check/operations.ts";
-import { checkReads } from "../../../harness/check/recovery/reads.ts";
 import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm } from "../../../harness/record/by-vm.ts";
 import { isEvent } from "../../../harness/record/events.ts";
@@ -88,10 +87,8 @@ export function withoutGivenUp(
 /** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
 export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
   const { workload = "reference" } = plan.workload.spec;
-  if (traitsOf(workload).data === "ids") {
-    const operations = seen.operations.filter(isKeyValue);
-    return [...checkReads(operations), checkDuplicates(operations)];
-  }
+  if (traitsOf(workload).data === "ids")
+    return checkRequestFile(seen.operations.filter(isKeyValue), seen.events);
   const results: readonly CheckResult[] = isModulePath(workload)
     ? seen.events
         .filter((event) => isEvent(event, "workload-check"))

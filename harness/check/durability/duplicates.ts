@@ -1,27 +1,49 @@
 /**
- * Finds writes that were sent once and stored twice. It applies to a request file: a user's `.http`
- * workload that writes unique ids and then lists them.
+ * Finds writes of a request file that are stored twice. A listing shows that for every write. A
+ * read by id shows it for the writes that were retried, by comparison with those that were not.
  */
-
+import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult } from "../../record/types.ts";
-import { listValue } from "../linearizability/models.ts";
-import type { Operation } from "../operations.ts";
-import { countsOf } from "../stats.ts";
 import { notJudged } from "../verdict.ts";
-import { counted, grouped } from "../wording.ts";
+import { counted, grouped, quotedNames } from "../wording.ts";
+import type { TracedWrite } from "./fates.ts";
+import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "duplicates";
 const EXAMPLES = 3;
 
-export function checkDuplicates(operations: readonly Operation[]): CheckResult {
-  if (!operations.some(({ f }) => f === "append"))
-    return notJudged(name, "only a read that lists all writes can show duplicates");
-  const copies = countsOf(operations.flatMap((read) => (read.f === "list" ? listValue(read) : [])));
-  if (copies.size === 0) return { name, verdict: "unknown", why: "no write was listed" };
-  const repeated = [...copies].filter(([, count]) => count > 1);
-  const listed = counted(copies.size, "listed write");
-  if (repeated.length === 0) return { name, verdict: "pass", why: `${listed}, each stored once` };
-  const examples = repeated.slice(0, EXAMPLES).map(([id, count]) => `id ${id} ${count} times`);
-  const why = `${grouped(repeated.length)} of ${listed} stored more than once, e.g. ${examples.join(", ")}`;
+/** @param reads empty in a record before 0.11.0, which has at most one */
+export function checkDuplicates(
+  writes: readonly TracedWrite[],
+  reads: readonly ReadDescription[],
+  faults: readonly FaultSpan[],
+): CheckResult {
+  const used = reads.filter(({ isLeftOut }) => !isLeftOut);
+  const hasListing =
+    used.some(({ by }) => by === "listing") ||
+    writes.some(({ attempts }) => attempts[0]?.f === "append");
+  const judged = writes.filter(({ copies }) => copies.length > 0);
+  if (judged.length === 0)
+    return hasListing
+      ? { name, verdict: "unknown", why: "no write was listed" }
+      : notJudged(name, reasonOf(writes, used));
+  const total = counted(judged.length, hasListing ? "listed write" : "retried write");
+  const repeated = judged.filter(({ copies }) => copies.some(([, count]) => count > 1));
+  if (repeated.length === 0) return { name, verdict: "pass", why: `${total}, each stored once` };
+  const examples = repeated.slice(0, used.length > 1 ? 1 : EXAMPLES).map((write) => {
+    const extra = write.copies.filter(([, count]) => count > 1);
+    const where = used.length > 1 ? ` in ${quotedNames(extra.map(([read]) => read))}` : "";
+    const when = write.attempts.length > 1 ? ` (${describeFaultOf(write, faults)})` : "";
+    return `id ${write.id} ${extra[0]?.[1]} times${where}${when}`;
+  });
+  const why = `${grouped(repeated.length)} of ${total} stored more than once, e.g. ${examples.join(", ")}`;
   return { name, verdict: "fail", why };
+}
+
+function reasonOf(writes: readonly TracedWrite[], reads: readonly ReadDescription[]): string {
+  const [first] = reads;
+  if (first === undefined || writes.every(({ attempts }) => attempts.length === 1))
+    return "only a read that lists all writes can show duplicates";
+  if (reads.some(({ by }) => by === "id")) return "no read shows a retried write";
+  return `a second copy of a retried write gets another reply: read by {{id}} at ${first.at}`;
 }

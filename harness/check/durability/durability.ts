@@ -4,11 +4,12 @@
  */
 
 import { UNREADABLE } from "../../record/read-back-codes.ts";
+import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
 import { commonestFirst } from "../stats.ts";
-import { counted, grouped } from "../wording.ts";
+import { counted, grouped, quotedNames } from "../wording.ts";
 import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
 
 export interface DurabilityFigures {
@@ -52,8 +53,10 @@ export function durabilityOf(
   const newest = lost.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
   const ages = lost.map((write) => ageMs(write, instants, newest));
   const oldestMs = ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
+  const kept = writes.find(({ outcome }) => outcome.kind === "kept")?.outcome;
+  const reads = kept?.kind === "kept" ? kept.by : undefined;
   return {
-    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs }),
+    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs, reads }),
     lost: { acknowledged: lost.length, oldestMs },
     acknowledged: writes.length,
     checked,
@@ -68,7 +71,7 @@ export function isChecked({ outcome }: AcknowledgedWrite): boolean {
 function ageMs(write: AcknowledgedWrite, instants: readonly Micros[], newest: Micros): number {
   if (write.outcome.kind !== "lost") return 0;
   const { seenAt } = write.outcome;
-  const last = instants.filter((instant) => instant <= seenAt).at(-1) ?? seenAt;
+  const last = instants.findLast((instant) => instant <= seenAt) ?? seenAt;
   return (Math.max(last, newest) - write.ackedAt) / 1_000;
 }
 
@@ -78,6 +81,7 @@ function summarize(found: {
   readonly lost: readonly AcknowledgedWrite[];
   readonly unanswered: readonly AcknowledgedWrite[];
   readonly oldestMs: number | null;
+  readonly reads: readonly ReadDescription[] | undefined;
 }): CheckResult {
   const name = "durability";
   const share = `${grouped(found.checked)} of ${counted(found.acknowledged, "acknowledged write")}`;
@@ -86,7 +90,7 @@ function summarize(found: {
   const [first] = found.lost;
   if (first?.outcome.kind === "lost") {
     const { op, key } = first.operation;
-    const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.outcome.found}`;
+    const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.outcome.found}${describeMisses(found.lost)}`;
     if (first.outcome.isStalled) {
       const missing = `${grouped(found.lost.length)} of ${counted(found.acknowledged, "acknowledged write")} missing, and so is one made after the faults`;
       const why = `new writes no longer appear: ${missing}; e.g. ${example}${failures}`;
@@ -117,9 +121,30 @@ function summarize(found: {
   const rest = found.acknowledged - found.checked;
   const why =
     rest === 0
-      ? `${coverage}: none missing or changed`
+      ? `${coverage}: none missing ${found.reads ? describeReads(found.reads) : "or changed"}`
       : `${kept}; ${grouped(rest)} others cannot be checked: overwritten, deleted or not read`;
   return { name, verdict: "pass", why };
+}
+
+/** A pass covers only what the reads of a request file look at. */
+function describeReads(reads: readonly ReadDescription[]): string {
+  const used = reads.filter(({ isLeftOut }) => !isLeftOut).map(({ name }) => name);
+  const leftOut = reads
+    .filter(({ isLeftOut }) => isLeftOut)
+    .map(({ name, at }) => `; "${name}" (${at}) was left out, since it failed before any fault`);
+  const which = used.length === 1 ? "the one read" : "the reads";
+  return `from ${which} ${quotedNames(used)}${leftOut.join("")}`;
+}
+
+/** Names the reads that miss the first write, and any that miss others. */
+function describeMisses(lost: readonly AcknowledgedWrite[]): string {
+  const misses = lost.map(({ outcome }) => (outcome.kind === "lost" && outcome.missedBy) || []);
+  const [first = []] = misses;
+  if (first.length === 0) return "";
+  const totals = commonestFirst(misses.flat()).map(
+    ([name, count]) => `"${name}" misses ${grouped(count)}`,
+  );
+  return ` in ${quotedNames(first)}${lost.length > 1 ? `; in all, ${totals.join(", ")}` : ""}`;
 }
 
 function describeDestroyed(lost: readonly AcknowledgedWrite[]): string {

@@ -1,16 +1,20 @@
 /** Decides whether each acknowledged write was still present at its last read-back. */
 import { DESTROYED, NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
+import type { ReadDescription } from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
 
 export type WriteOutcome =
-  | { readonly kind: "kept" }
+  /** `by`: the reads of a request file that were asked. */
+  | { readonly kind: "kept"; readonly by?: readonly ReadDescription[] }
   | {
       readonly kind: "lost";
       /** End of the read that showed the loss. */
       readonly seenAt: Micros;
       readonly found: string;
+      /** The reads of a request file that miss it, if the file has several. */
+      readonly missedBy?: readonly string[];
       /** A write made after the faults did not appear either. */
       readonly isStalled?: true;
       /** `found` is the error with which its read keeps failing. */
@@ -37,23 +41,32 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);
   const isStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
+  const by = readsOf(operations);
+  const kept: WriteOutcome = by.length === 0 ? KEPT : { kind: "kept", by };
   const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
     if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
     const use = keys.get(key);
-    const isChecked = use !== undefined && (f === "append" || use.writes === 1);
+    const isChecked = use !== undefined && (f === "append" || use.writes <= 1);
     const found = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
     const outcome = isStalled && found.kind === "lost" ? { ...found, isStalled } : found;
-    checked.push({ operation, ackedAt: end.at, outcome });
+    checked.push({ operation, ackedAt: end.at, outcome: outcome === KEPT ? kept : outcome });
   }
   return checked;
 }
 
+/** The reads of a request file. Empty for any other workload, and for a record before 0.11.0. */
+export function readsOf(operations: readonly Operation[]): readonly ReadDescription[] {
+  return operations.find(({ details }) => details?.reads !== undefined)?.details?.reads ?? [];
+}
+
+const KEPT: WriteOutcome = { kind: "kept" };
 const UNCHECKED: WriteOutcome = { kind: "unchecked" };
 
 /** The operations that may have affected a key. */
 interface KeyUse {
+  /** Without retries, which write the same value again. */
   writes: number;
   appends: number;
   readonly deletes: Operation[];
@@ -67,7 +80,7 @@ function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
   if (end.kind === "fail" && !isReadBack) return;
   const use = keys.get(key) ?? { writes: 0, appends: 0, deletes: [], reads: [] };
   keys.set(key, use);
-  if (isWrite(operation)) use.writes += 1;
+  if (isWrite(operation)) use.writes += operation.isRetry ? 0 : 1;
   else if (f === "append") use.appends += 1;
   else if (f === "delete") use.deletes.push(operation);
   else if (isReadBack) use.reads.push(operation);
@@ -96,7 +109,10 @@ function outcomeOf(write: Operation, ackedAt: Micros, use: KeyUse): WriteOutcome
     if (end.kind === "ok") last = { at, outcome: compare(write, read, at) };
     else if (end.kind === "fail" && end.error.startsWith(DESTROYED)) {
       const found = JSON.stringify(end.error.slice(DESTROYED.length));
-      last = { at, outcome: { kind: "lost", seenAt: at, found, isDestroyed: true } };
+      last = {
+        at,
+        outcome: { kind: "lost", seenAt: at, found, isDestroyed: true, ...missesOf(read) },
+      };
     } else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
       const outcome = { kind: "lost", seenAt: at, found: "another type of value" } as const;
       last = { at, outcome: isOfOneType ? outcome : UNCHECKED };
@@ -123,11 +139,18 @@ function compare(write: Operation, read: Operation, seenAt: Micros): WriteOutcom
     const elements = listValue(read);
     const members = MEMBERS.get(read) ?? new Set(elements);
     MEMBERS.set(read, members);
-    if (members.has(write.value ?? "")) return { kind: "kept" };
-    const value = write.role === "probe" ? `id ${write.value}` : "it";
+    if (members.has(write.value ?? "")) return KEPT;
+    const value = write.role === "probe" || read.details ? `id ${write.value}` : "it";
     return { kind: "lost", seenAt, found: `a list of ${elements.length} without ${value}` };
   }
   const found = registerValue(read);
-  if (found === write.value) return { kind: "kept" };
-  return { kind: "lost", seenAt, found: found === null ? "nothing" : JSON.stringify(found) };
+  if (found === write.value) return KEPT;
+  const what = found === null ? "nothing" : JSON.stringify(found);
+  return { kind: "lost", seenAt, found: what, ...missesOf(read) };
+}
+
+function missesOf({ details }: Operation): { readonly missedBy?: readonly string[] } {
+  const shown = Object.entries(details?.shown ?? {});
+  if (shown.length < 2) return {};
+  return { missedBy: shown.flatMap(([name, count]) => (count === 0 ? name : [])) };
 }

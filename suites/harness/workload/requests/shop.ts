@@ -4,10 +4,10 @@ import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from "no
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import type { Test } from "tap";
-import { checkDuplicates } from "../../../../harness/check/durability/duplicates.ts";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
+import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { operationsOf } from "../../../../harness/check/operations.ts";
-import { checkReads } from "../../../../harness/check/recovery/reads.ts";
+import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
 import { parseRequestFile, type RequestFile } from "../../../../harness/workload/requests/file.ts";
@@ -117,8 +117,15 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   await load.prove(readyMs, (line) => progress.push(line));
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
+  const events: RunEvent[] = [];
   return {
     load,
+    /** Records a fault at this moment. */
+    fault(): void {
+      const at = clock.now();
+      const fields = { state: "injected", fault: "kill", target: "a", atInjectUs: at };
+      events.push(asRunEvent({ at, source: "harness", what: "fault", ...fields }));
+    },
     target,
     history,
     progress,
@@ -133,12 +140,21 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     async judge() {
       await load.readBack(recorder.slot(), (line) => progress.push(line));
       const operations = operationsOf(history.lines);
-      const { check, lost } = checkDurability(operations, []);
-      const { verdict, why } = checkDuplicates(operations);
+      const { check, lost } = checkDurability(operations, events);
+      const checks = checkRequestFile(operations, events);
+      const [duplicates, reads, atomicity] = ["duplicates", "reads", "atomicity"].map((name) => {
+        const found = checks.find((one) => one.name === name);
+        return found && `${found.verdict}: ${found.why}`;
+      });
       const durability = `${check.verdict}: ${check.why}`;
-      const duplicates = `${verdict}: ${why}`;
-      const [reads] = checkReads(operations).map((read) => `${read.verdict}: ${read.why}`);
-      return { lost: lost.acknowledged, code: check.code, durability, duplicates, reads };
+      return {
+        lost: lost.acknowledged,
+        code: check.code,
+        durability,
+        duplicates,
+        reads,
+        atomicity,
+      };
     },
   };
 }

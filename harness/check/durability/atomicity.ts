@@ -1,0 +1,64 @@
+/**
+ * Atomicity: a write of a request file that was not acknowledged must be shown by all reads, or by
+ * none. The durability check covers the writes that were acknowledged.
+ */
+import { UNREADABLE } from "../../record/read-back-codes.ts";
+import type { ReadDescription } from "../../record/request-details.ts";
+import type { CheckResult } from "../../record/types.ts";
+import { notJudged } from "../verdict.ts";
+import { counted, grouped, quotedNames } from "../wording.ts";
+import type { Fate, TracedWrite } from "./fates.ts";
+import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
+
+const name = "atomicity";
+
+/** @param reads not empty */
+export function checkAtomicity(
+  writes: readonly TracedWrite[],
+  reads: readonly ReadDescription[],
+  faults: readonly FaultSpan[],
+): CheckResult {
+  const usable = reads.filter(({ by, isLeftOut }) => by !== "reply" && !isLeftOut);
+  if (usable.length < 2 || usable.every(({ isEarly }) => isEarly))
+    return notJudged(name, adviceOn(reads, usable.length));
+  const open = writes.filter(({ isAcknowledged }) => !isAcknowledged);
+  const withFate = (wanted: Fate): readonly TracedWrite[] =>
+    open.filter(({ fate }) => fate === wanted);
+  const total = counted(open.length, "unacknowledged write");
+  const halfDone = withFate("half-done");
+  const [first] = halfDone;
+  if (first !== undefined) {
+    const example = `id ${first.id}, ${describeFaultOf(first, faults)}, is in ${quotedNames(first.shownBy)} but not in ${quotedNames(first.missedBy)}`;
+    const why = `${grouped(halfDone.length)} of ${total} half done; e.g. ${example}`;
+    return { name, verdict: "fail", why };
+  }
+  const unread = open.filter(({ unanswered }) => unanswered.length > 0);
+  if (unread[0] !== undefined) {
+    const { id, unanswered, error = "" } = unread[0];
+    const example = `id ${id} by ${quotedNames(unanswered)}: ${error.replace(UNREADABLE, "")}`;
+    const why = `${grouped(unread.length)} of ${total} could not be read; e.g. ${example}`;
+    return { name, verdict: "unknown", why };
+  }
+  const compared = open.filter(({ shownBy, missedBy }) => shownBy.length + missedBy.length > 1);
+  if (compared.length === 0) return notJudged(name, "no write was left without an answer");
+  const absent = withFate("absent").length;
+  const cut = withFate("cut").length;
+  const whole = withFate("whole").length + withFate("doubled").length;
+  const fates = `${grouped(whole)} whole, ${grouped(absent)} absent${cut > 0 ? `, ${grouped(cut)} cut between two requests` : ""}`;
+  const names = quotedNames(usable.map((read) => read.name));
+  return { name, verdict: "pass", why: `${total}, none half done in ${names}: ${fates}` };
+}
+
+/** Names the line that would allow the check. */
+function adviceOn(reads: readonly ReadDescription[], usable: number): string {
+  const goal = "half-done writes need two reads";
+  const byReply = reads.filter(({ by, isLeftOut }) => by === "reply" && !isLeftOut);
+  const leftOut = reads.find(({ isLeftOut }) => isLeftOut);
+  if (usable >= 2) return `${reads.at(-1)?.at}: add a read that needs the write's last request`;
+  if (leftOut !== undefined) return `${goal}: correct "${leftOut.name}" at ${leftOut.at}`;
+  const add = 'add a "# @name read-…" for another table or store';
+  if (byReply.length === 0) return `${goal}: after ${reads[0]?.at}, ${add}`;
+  const lines = byReply.map(({ at }) => at).join(" and ");
+  const change = `${goal} that work without the write's reply: read by {{id}} at ${lines}`;
+  return reads.length > 1 ? change : `${change}, and ${add}`;
+}
