@@ -20,6 +20,7 @@ import { BEDS, type BedName, MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "./c
 import { clientSitesOf } from "./client-sites.ts";
 import { parseDataFile } from "./data-file.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
+import { withFailovers } from "./failovers.ts";
 import { type LoadSettings, mergeLoads, withLoad } from "./load.ts";
 import {
   budgetSchema,
@@ -29,7 +30,7 @@ import {
   nameSchema,
   type Scenario,
 } from "./scenario.ts";
-import { LOAD_FIELDS } from "./settings.ts";
+import { LOAD_FIELDS, SETTINGS } from "./settings.ts";
 import { geographyEntries } from "./sites.ts";
 import {
   countSchema,
@@ -111,6 +112,8 @@ const planSchema = v.strictObject({
     probeTimeoutMs: v.exactOptional(countSchema),
   }),
   steps: planStepsSchema,
+  /** The steps are a series: one fault, this many times (failovers.ts). */
+  failovers: v.exactOptional(SETTINGS.failovers.schema),
   /** Equal for all seeds of a scenario (steps-digest.ts). Random plans and suites have none. */
   stepsDigest: v.exactOptional(v.string()),
   /** The `wait` steps after the last fault or command. */
@@ -158,7 +161,7 @@ export function completePlan(drawn: unknown): Plan {
 
 /**
  * Equal arguments give equal plans.
- * @throws HarnessError BAD_SCENARIO if the workload does not fit
+ * @throws HarnessError BAD_SCENARIO if the workload does not fit, or the fault cannot be repeated
  */
 export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const { seed, bed } = options;
@@ -195,7 +198,8 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const { timing } = systemOf(topology);
   const allowedMs = scenario.setsDeadline ? 0 : timing.recoverMs?.(topology, longestMs);
   const deadlineMs = Math.max(timed.deadlineMs, allowedMs ?? 0);
-  return withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
+  const loaded = withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
+  return withFailovers(loaded, scenario.failovers);
 }
 
 /**

@@ -20,6 +20,7 @@ import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
 import { loadSchema } from "./load.ts";
 import { parseOptions } from "./problems.ts";
+import { SETTINGS } from "./settings.ts";
 import { isAction, type ScenarioStep, scenarioStepsSchemaOf, spanSchema } from "./steps.ts";
 import {
   clusterLevelSchema,
@@ -120,6 +121,8 @@ export const scenarioFields = v.strictObject({
    */
   swarm: v.optional(v.boolean(), false),
   steps: scenarioStepsSchemaOf(FAULTS),
+  /** Repeats the one fault this many times (failovers.ts). */
+  failovers: v.optional(SETTINGS.failovers.schema),
   converge: v.optional(convergeSchema),
   /** `inside`: the pair must tolerate these faults. `outside`: it must only stay safe. */
   budget: v.optional(budgetSchema),

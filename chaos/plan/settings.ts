@@ -102,6 +102,11 @@ export const SETTINGS = {
       v.transform((text) => Number(text) as 1 | 2 | 3),
     ),
   },
+  failovers: {
+    flag: "--failovers <n>",
+    help: "repeat the fault n times on one cluster",
+    schema: wholeNumber(1, 1_000),
+  },
   rate: {
     flag: "--rate <n>",
     help: "operations a second, in an open loop",

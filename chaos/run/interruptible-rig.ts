@@ -35,6 +35,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     ...(workload.warmUpWithinMs !== undefined && { warmUpWithinMs: workload.warmUpWithinMs }),
     probeTimeoutMs: workload.probeTimeoutMs,
     slowDown: () => workload.slowDown?.(),
+    crowd: (isOn) => workload.crowd?.(isOn),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
     stop: async () => workload.stop?.(),
     drain: (deadline) => wait(async () => workload.drain?.(deadline)),

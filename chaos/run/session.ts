@@ -29,6 +29,7 @@ import { takeBaseline } from "./timeline/baseline.ts";
 import { describeHosts } from "./timeline/converge.ts";
 import { Injections } from "./timeline/injections.ts";
 import { awaitRecovery, withObservedDeadline } from "./timeline/recovery.ts";
+import { rehearseCrowd } from "./timeline/series.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
 import { lastingGuestFailure } from "./verdict/guest-failures.ts";
@@ -114,7 +115,10 @@ export class RunSession {
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));
     const waits = { ...rig, waitFor: injections.waitFor.bind(injections) };
-    await takeBaseline({ rig: waits, load, workload, onProgress }, startedAt);
+    const { plan } = this;
+    const rehearse = (): Promise<void> => rehearseCrowd({ rig, plan, injections, workload });
+    const lastly = plan.failovers === undefined ? undefined : rehearse;
+    await takeBaseline({ rig: waits, load, workload, onProgress, lastly }, startedAt);
     const settled = atCurrentRate(load, workload);
     if (settled.probePeriodMs !== started.probePeriodMs)
       onProgress(describeLoad(settled, probePeriodMs));

@@ -106,7 +106,12 @@ export interface ProbeStatus {
   readonly fastestUs: Micros | null;
   /** How long the system may need to work off the requests that the probe has given up. */
   readonly backlogUs: Micros;
+  /** Absent if the probe does not write. */
+  readonly crowd?: CrowdState | undefined;
 }
+
+/** Of the clients that write just before a fault (harness/workload/crowd.ts). */
+export type CrowdState = "off" | "changing" | "full";
 
 export interface Workload {
   /** The timeout that the probe has started with, if not the usual one. */
@@ -123,6 +128,8 @@ export interface Workload {
   readonly warmUpWithinMs?: number;
   /** Halves the probe's rate. Only before the first fault. */
   slowDown?(): void;
+  /** Starts the crowd, which announces a further fault, or stops it. */
+  crowd?(isOn: boolean): void;
   /** The commonest errors so far, as text for the user. Empty if there are none. */
   commonestErrors?(): Promise<string>;
   /** Present where the clients run in this process, against external servers. */

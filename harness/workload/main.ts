@@ -4,8 +4,8 @@
  * harness/vm/real/workload-process.ts starts it.
  *
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
- * `drain <deadline>` or `finish <deadline>` (run clock, microseconds). EOF means that the harness is
- * gone.
+ * `slow-down`, `crowd on`, `crowd off`, `drain <deadline>` or `finish <deadline>` (run clock,
+ * microseconds). EOF means that the harness is gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -214,10 +214,8 @@ async function main(): Promise<void> {
 
   createInterface({ input: process.stdin })
     .on("line", (line) => {
-      if (line === "slow-down") {
-        workload?.slowDown();
-        return;
-      }
+      if (line === "slow-down") return workload?.slowDown();
+      if (line === "crowd on" || line === "crowd off") return workload?.crowd(line === "crowd on");
       const [word = "", argument = ""] = line.trim().split(/\s+/);
       const deadline = Number(argument);
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");

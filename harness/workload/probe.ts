@@ -11,6 +11,7 @@ import type { Backlog } from "./backlog.ts";
 import { BurstPacer } from "./burst.ts";
 import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
+import { Crowd } from "./crowd.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
 import { isRateLimited } from "./rate-limit.ts";
 import { createSlotPool } from "./recorder.ts";
@@ -24,6 +25,8 @@ export interface Probe extends Loop {
   status(): ProbeStatus;
   /** `calm` is the baseline before the first fault. It shows how many failures are normal. */
   phase(name: "calm" | "fault"): void;
+  /** Starts or stops the clients that write beside the timetable (crowd.ts). */
+  crowd(isOn: boolean): void;
   /** Starts a new timetable. */
   setPeriod(periodUs: number): void;
 }
@@ -35,6 +38,8 @@ export interface ProbeOptions {
   readonly burst?: Burst | undefined;
   /** Present where a request that times out stays with the system, as an HTTP request does. */
   readonly backlog?: Backlog | undefined;
+  /** The clients' timeout. Absent if they only ping, since a crowd would then show nothing. */
+  readonly crowdTimeoutUs?: Micros | undefined;
   /** The operation of each slot. */
   readonly choose: (slot: number) => Choice;
   /** Called on each wake-up with its lateness. */
@@ -67,31 +72,24 @@ function isServed(ending: Ending): boolean {
 
 /** The probe sends nothing until one of its connections has opened. */
 export function startProbe(clock: Clock, options: ProbeOptions): Probe {
-  const { seat, periodUs, backlog, choose, late, ended } = options;
+  const { periodUs, backlog, late, ended, crowdTimeoutUs } = options;
   const meter = new SteadinessMeter(periodUs);
-  const live = createAgedQueue<string>();
-  const slots = createSlotPool(seat.recorder);
-  let hasOpened = false;
-  let slot = 0;
+  const { live, sessions, hasOpened, send } = openSender(options);
   let replies = 0;
   let rateLimited = 0;
   const burst = new BurstPacer(clock, options.burst);
-  const opened = (): void => {
-    hasOpened = true;
-  };
-  const sessions = Array.from({ length: options.connections }, () => seat.dial({ opened }));
+  // Its writes are no probes: they would distort the availability and the latencies.
+  const crowd = crowdTimeoutUs
+    ? new Crowd(clock, crowdTimeoutUs, (end) => send("load", end))
+    : null;
   const issue = (): void => {
-    if (!hasOpened) return;
-    const choice = choose(slot);
+    if (!hasOpened()) return;
     const sentAt = clock.now();
     const isAdmitted = backlog?.admit(sentAt, meter.periodUs) ?? true;
-    const session = isAdmitted ? nextOpen(sessions, slot) : HELD_BACK;
     const measure = meter.sent(sentAt);
-    slot += 1;
     burst.sent();
-    slots.start(choice, session, (ending) => {
+    send(isAdmitted ? "probe" : "held back", (ending) => {
       const now = clock.now();
-      if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
       if (ending.kind === "ok") replies += 1;
       if (isRateLimited(ending)) rateLimited += 1;
       measure(isServed(ending), now);
@@ -109,8 +107,13 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       ...meter.status(clock.now()),
       rateLimited,
       backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
+      ...(crowd && { crowd: crowd.state() }),
     }),
     phase: (name) => (name === "calm" ? meter.beginBaseline() : meter.endBaseline()),
+    crowd(isOn) {
+      if (isOn) meter.expectOutage();
+      crowd?.[isOn ? "start" : "stop"]();
+    },
     setPeriod(newPeriodUs) {
       stopTimetable();
       meter.periodUs = newPeriodUs;
@@ -118,12 +121,41 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     },
     stop() {
       burst.stop();
+      crowd?.stop();
       stopTimetable();
     },
     close() {
       for (const session of sessions) session.close();
     },
   };
+}
+
+interface Sender extends Pick<Probe, "live"> {
+  readonly sessions: readonly SystemSession[];
+  readonly hasOpened: () => boolean;
+  /** Sends the next operation. */
+  readonly send: (as: "probe" | "load" | "held back", ended: (ending: Ending) => void) => void;
+}
+
+function openSender({ seat, connections, choose }: ProbeOptions): Sender {
+  const live = createAgedQueue<string>();
+  const slots = createSlotPool(seat.recorder);
+  let hasOpened = false;
+  let slot = 0;
+  const opened = (): void => {
+    hasOpened = true;
+  };
+  const sessions = Array.from({ length: connections }, () => seat.dial({ opened }));
+  const send: Sender["send"] = (as, ended) => {
+    const choice = choose(slot);
+    const session = as === "held back" ? HELD_BACK : nextOpen(sessions, slot);
+    slot += 1;
+    slots.start(as === "load" ? { ...choice, role: as } : choice, session, (ending) => {
+      if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
+      ended(ending);
+    });
+  };
+  return { live, sessions, hasOpened: () => hasOpened, send };
 }
 
 function nextOpen(sessions: readonly SystemSession[], turn: number): SystemSession | null {

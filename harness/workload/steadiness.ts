@@ -94,6 +94,11 @@ export class SteadinessMeter {
     this.#tolerated = this.#failuresAt(Math.min(FAILED_SHARE_MAX, failures / Math.max(1, all)));
   }
 
+  /** The outage of a further fault is no relapse. */
+  expectOutage(): void {
+    if (this.#outages !== null) this.#outages = 0;
+  }
+
   status(now: Micros): Omit<ProbeStatus, "backlogUs" | "rateLimited"> {
     const latencies = this.#window.filter(({ isServed }) => isServed).map(latencyOf);
     return {
@@ -185,5 +190,6 @@ export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
     settledTo: Math.min(one.settledTo, other.settledTo),
     fastestUs: later(one.fastestUs, other.fastestUs),
     backlogUs: Math.max(one.backlogUs, other.backlogUs),
+    ...(one.crowd && { crowd: one.crowd === other.crowd ? one.crowd : "changing" }),
   }));
 }

@@ -185,6 +185,10 @@ export class RunningLoad implements Workload {
       probe.setPeriod(slowerPeriodUs(probe.status().periodUs, warmsEmulator));
   }
 
+  crowd(isOn: boolean): void {
+    for (const { probe } of this.#probing) probe.crowd(isOn);
+  }
+
   /**
    * Reads beside the load, and returns how many reads succeeded by the deadline. Their role is
    * `load`: a `readback` would let the durability check pass a write that was lost afterwards.
@@ -338,6 +342,7 @@ export class RunningLoad implements Workload {
       connections: pace.connections,
       periodUs,
       burst: spec.burst,
+      crowdTimeoutUs: operations.includes("write") || requests ? timeoutUs : undefined,
       backlog: traitsOf(spec.workload).replacesProbe
         ? new Backlog(timeoutUs, clock.now())
         : undefined,

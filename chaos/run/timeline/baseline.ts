@@ -27,6 +27,8 @@ export interface BaselineRun {
   readonly load: Pick<Plan["workload"], "spec" | "enough" | "choosesRate">;
   readonly workload: Workload;
   readonly onProgress: (line: string) => void;
+  /** Runs at the end of the baseline that was healthy. */
+  readonly lastly?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -71,6 +73,7 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
     if (slowDown(run)) partialBaselines = 0;
     else if (isLasting && health === "limited") throw await noBaseline(run, health, withinMs);
   }
+  await run.lastly?.();
   await workload.phase("fault");
 }
 

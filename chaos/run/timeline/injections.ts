@@ -131,6 +131,13 @@ export class Injections {
     noteReplaced(injection, this.#rig.now());
   }
 
+  /** Heals, and restarts a process that the fault has left down. */
+  async restore(injection: Injection): Promise<void> {
+    await this.heal(injection);
+    const { leavesDown } = injection.active;
+    if (leavesDown !== undefined && !this.#rig.alive(leavesDown)) await this.#rig.start(leavesDown);
+  }
+
   async #heal(injection: Injection): Promise<void> {
     const entry = this.#entries.find((one) => one === injection);
     if (entry === undefined || entry.isHealed) return;

@@ -118,7 +118,7 @@ async function deadlineAfterRetry(
 }
 
 /** Every probe that was sent before `settledAt` has ended, and the service is steady. */
-function isSteadyAfter(workload: Workload | null, settledAt: Micros): boolean {
+export function isSteadyAfter(workload: Workload | null, settledAt: Micros): boolean {
   const status = workload?.probeStatus?.() ?? null;
   return status === null || (status.isSteady && status.settledTo >= settledAt);
 }
@@ -147,11 +147,15 @@ async function awaitService(
   if (status === null) return false;
   const { periodUs, backlogUs } = status;
   const dueAt = deadline + backlogUs;
-  const timeoutUs =
-    1_000 * (plan.workload.probeTimeoutMs ?? plan.workload.spec.timeoutMs ?? TIMEOUT_MS);
-  if (!(await rig.waitFor(isBack, dueAt + PROBES_AFTER_RELAPSE * periodUs + timeoutUs)))
-    return false;
+  if (!(await rig.waitFor(isBack, deadline + steadyWithinUs(plan, workload)))) return false;
   return (workload.probeStatus?.()?.servedSince ?? 0) <= dueAt + periodUs;
+}
+
+/** How long a service that is back may need to work off the probe's backlog and prove steady. */
+export function steadyWithinUs({ workload: load }: Plan, workload: Workload): Micros {
+  const { periodUs = 0, backlogUs = 0 } = workload.probeStatus?.() ?? {};
+  const timeoutUs = 1_000 * (load.probeTimeoutMs ?? load.spec.timeoutMs ?? TIMEOUT_MS);
+  return backlogUs + PROBES_AFTER_RELAPSE * periodUs + timeoutUs;
 }
 
 /** Null if the system still does not recover, or has no deadline of its own to adjust. */

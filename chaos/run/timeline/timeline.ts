@@ -3,7 +3,7 @@
  * comes. `takeSteps` acts through the rig, the harness's handle on the cluster.
  *
  * A random plan (`swarm`) skips a step that cannot run. Its steps may form rounds, each of which
- * starts with the trigger `recovered`.
+ * starts with the trigger `recovered`. So does each further failover of a series (series.ts).
  */
 import type { Micros } from "../../../harness/record/types.ts";
 import {
@@ -24,6 +24,7 @@ import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import type { Injection, Injections } from "./injections.ts";
 import { downSiteOf } from "./operate.ts";
 import type { Search } from "./search.ts";
+import { awaitInstant, awaitRepair, type SeriesRun } from "./series.ts";
 import { patienceUs } from "./spans.ts";
 import { createCondition } from "./waits.ts";
 
@@ -43,10 +44,9 @@ export interface MissedStep {
 
 export interface TimelineRun {
   readonly rig: Rig;
-  readonly plan: Pick<Plan, "steps" | "topology" | "deadlineMs" | "swarm" | "waitAfterMs"> &
-    Partial<Pick<Plan, "seed">>;
+  readonly plan: Plan;
   readonly injections: Injections;
-  readonly onProgress: (line: string) => void;
+  readonly onProgress: (line: string, isLongWait?: boolean) => void;
 }
 
 /**
@@ -58,24 +58,27 @@ export function takeSteps(
   workload: Workload,
   search?: Pick<Search, "beforeRound">,
 ): Promise<void> {
-  return new Timeline(run).run(workload, search);
+  return new Timeline(run, workload).run(workload, search);
 }
 
 class Timeline {
   readonly #rig: Rig;
   readonly #plan: TimelineRun["plan"];
   readonly #injections: Injections;
-  readonly #onProgress: (line: string) => void;
+  readonly #onProgress: TimelineRun["onProgress"];
+  /** Null unless the plan is a series of failovers. */
+  readonly #series: SeriesRun | null;
   /** Guards the last good copy in a random plan. No guarantee would hold after its loss. */
   readonly #mirror: MirrorStates | undefined;
   /** Disk snapshots by the number of the step they precede; 0 is the baseline. */
   readonly #images = new Map<number, readonly SavedDisk[]>();
 
-  constructor({ rig, plan, injections, onProgress }: TimelineRun) {
+  constructor({ rig, plan, injections, onProgress }: TimelineRun, workload: Workload) {
     this.#rig = rig;
     this.#plan = plan;
     this.#injections = injections;
     this.#onProgress = onProgress;
+    this.#series = plan.failovers === undefined ? null : { rig, plan, injections, workload };
     this.#mirror = plan.swarm ? systemOf(plan.topology).vms?.states?.mirror : undefined;
     if (plan.swarm) markRandomRun(rig);
   }
@@ -93,6 +96,8 @@ class Timeline {
         const when = { ...step.when, plusMs: 0 };
         isReached = await this.#reach({ ...step, when, waitBeforeMs: 0 }, start);
       }
+      if (isReached && this.#series !== null && isFaultStep(step))
+        isReached = await awaitInstant(this.#series, number);
       if (!isReached) {
         const after = step.when?.after ?? null;
         // A system that does not recover fails a random plan too.
@@ -106,7 +111,8 @@ class Timeline {
       if (isFaultStep(step) && step.intoWriteUs !== null) {
         await this.#intoWrite(step.intoWriteUs, workload);
       }
-      if (index === 0 && !this.#rig.isRedundant()) return;
+      if (index === 0 && !this.#rig.isRedundant()) return this.#series?.workload.crowd?.(false);
+      if (this.#isMovedAlready(step, number)) continue;
       await this.#saveImages(number);
       if (this.#mirror !== undefined && damagesData(nameOfStep(step)))
         await this.#destroyCopy(step, number, this.#mirror);
@@ -128,6 +134,15 @@ class Timeline {
       downSiteOf(step.operator, this.#rig) === null &&
       (step.force === true || !this.#injections.all.some(isMoving));
     return isReady() || this.#injections.waitFor(isReady, this.#rig.now() + this.#patienceUs());
+  }
+
+  /** A series moves a VM back to its host only if the last fault has left it on the other. */
+  #isMovedAlready(step: PlanStep, number: number): boolean {
+    if (this.#series === null || isFaultStep(step)) return false;
+    if (onVm(this.#rig, step.vm).resolve("active") === step.on) return false;
+    const why = "the VM is on its own host";
+    this.#rig.report("passed-over", { step: number, name: nameOfStep(step), why });
+    return true;
   }
 
   async #wait(ms = 0): Promise<void> {
@@ -194,7 +209,12 @@ class Timeline {
       throw error;
     }
     const vm = step.vm === undefined ? "" : `${step.vm} on `;
-    this.#onProgress(`${nameOfStep(step)} of ${vm}${taken.target}`);
+    const line = `${nameOfStep(step)} of ${vm}${taken.target}`;
+    if (this.#series === null || !isFaultStep(step)) return this.#onProgress(line);
+    this.#series.workload.crowd?.(false);
+    const nth = this.#injections.all.filter((one) => isFaultStep(one.step)).length;
+    const count = this.#plan.steps.filter(isFaultStep).length;
+    this.#onProgress(`failover ${nth} of ${count}: ${line}`, true);
   }
 
   #withTargets(step: PlanStep): PlanStep {
@@ -236,6 +256,11 @@ class Timeline {
     await this.#wait(step.waitBeforeMs);
     if (atMs !== null) await this.#injections.untilPlanned(start + atMs * 1_000);
     if (when === null) return true;
+    if (when.after === "recovered" && this.#series !== null) {
+      const isRepaired = await awaitRepair(this.#series);
+      if (isRepaired) await this.#wait(when.plusMs);
+      return isRepaired;
+    }
     if (when.after === "recovered") await this.#injections.untilHealed();
     const taken = this.#injections.all;
     const over = new AbortController();

@@ -36,6 +36,7 @@ import {
 import { type Edit, loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { cellScenario, partsOfCell } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
+import { withFailovers } from "../../plan/failovers.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { rateOf, withGuestRate, withOpenRate } from "../../plan/rate.ts";
@@ -117,7 +118,7 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const load = (own: RunsAsked, edit?: Edit): Plans => plansOf(own, cwd, edit);
   const written = asked.cell === undefined ? load(asked) : plansOfCell(asked, asked.cell, load);
   refuseUnfitWorkload(written);
-  const plans = fittedToSites(written, asked);
+  const plans = repeated(fittedToSites(written, asked), asked);
   if (asked.queue === undefined && !isSimulated(plans.bed))
     refuseWithoutDevices(plans.planFor(1), place);
   const isBuiltIn = scenarioNames().includes(asked.name);
@@ -145,6 +146,14 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
       return repeatAfterLateJobs(() => run(true), onProgress, how?.spare);
     },
   };
+}
+
+/** @throws NotRunnable */
+function repeated(plans: Plans, { failovers }: RunsAsked): Plans {
+  if (failovers === undefined) return plans;
+  const planFor = (seed: number): Plan => withFailovers(plans.planFor(seed), failovers);
+  orNotRunnable(plans.name, () => planFor(1));
+  return { ...plans, planFor };
 }
 
 /** @throws NotRunnable */

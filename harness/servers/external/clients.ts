@@ -250,6 +250,7 @@ export class ExternalClients {
       probeStatus: () => load.probeStatus(),
       warmUpWithinMs: readyMs,
       slowDown: () => load.slowDown(),
+      crowd: (isOn) => load.crowd(isOn),
       commonestErrors: () => history.commonestErrors(),
       live: {
         follow: (listener) => history.follow(listener),

@@ -42,6 +42,7 @@ const probeStatus = v.object({
   fastestUs: v.nullable(v.number()),
   backlogUs: v.number(),
   rateLimited: v.number(),
+  crowd: v.optional(v.picklist(["off", "changing", "full"])),
 });
 const LineSchema = v.union([
   v.object({ ready: v.literal(true), probeTimeoutMs: v.optional(v.number()) }),
@@ -115,6 +116,9 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
         ...status,
         periodUs: slowerPeriodUs(status.periodUs, spec.warmsEmulator),
       };
+    },
+    crowd(isOn) {
+      child.stdin.write(`crowd ${isOn ? "on" : "off"}\n`);
     },
     async stop() {
       child.kill();
