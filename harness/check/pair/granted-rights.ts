@@ -26,9 +26,12 @@ export interface Right {
   readonly how: "granted" | "persisted";
 }
 
+const ABOUT_CLAIMS: ReadonlySet<string> = new Set(["granted", "claim", "page", "session", "exit"]);
+
 /** Returns the periods in which each grant applied, in the order of the events. */
 export function grantedRights(events: readonly RunEvent[]): readonly Right[] {
-  return events.flatMap((event): readonly Right[] => {
+  const relevant = events.filter(({ what }) => ABOUT_CLAIMS.has(what));
+  return relevant.flatMap((event): readonly Right[] => {
     if (nameOf(event.source, "quorum") === null || event.what !== "granted") return [];
     const right = {
       gen: textField(event, "gen"),
@@ -38,7 +41,7 @@ export function grantedRights(events: readonly RunEvent[]): readonly Right[] {
       until: Number.POSITIVE_INFINITY,
       how: "granted",
     } as const;
-    return spansOf(right, events);
+    return spansOf(right, relevant);
   });
 }
 

@@ -43,6 +43,8 @@ interface Output {
   readonly host: string;
   /** For each report: when input was last accepted, and when the switch reported it. */
   readonly intakes: readonly { readonly at: Micros; readonly saidAt: Micros }[];
+  /** The latest of those inputs. */
+  readonly lastIntakeAt: Micros;
 }
 
 /** @throws HarnessError BAD_RECORD for an event without the fields it must have */
@@ -115,8 +117,9 @@ function forbiddenIntake(
   const { at, until } = right.gen === output.gen ? ownBoot(right, events) : right;
   const isLater = right.how === "granted" ? right.n > output.n : right.n >= output.n;
   if (!isLater && right.gen !== output.gen) return undefined;
-  const isHeld = wasInLockstep(output.host, at, events);
   const from = Math.max(at, exemptUntil);
+  if (output.lastIntakeAt <= from) return undefined;
+  const isHeld = wasInLockstep(output.host, at, events);
   return output.intakes.find(
     (intake) => intake.at > from && intake.at < until && !(isHeld && intake.saidAt > until),
   )?.at;
@@ -164,13 +167,13 @@ function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): Che
     if (host !== null && typeof boot === "string" && !begun.has(boot))
       begun.set(boot, { host, at });
   }
-  for (const { boot, host, intakes } of outputs) {
+  for (const { boot, host, intakes, lastIntakeAt } of outputs) {
     const own = begun.get(boot);
     if (own === undefined) continue;
     for (const newer of begun.values()) {
-      const late = intakes.find(({ at }) => at > newer.at);
-      if (newer.host === host || newer.at <= own.at || late === undefined) continue;
-      const why = `host ${host} replied to input accepted at ${milliseconds(late.at)} ms, after host ${newer.host} had rebooted the VM at ${milliseconds(newer.at)} ms`;
+      if (newer.host === host || newer.at <= own.at || lastIntakeAt <= newer.at) continue;
+      const late = intakes.find(({ at }) => at > newer.at)?.at ?? lastIntakeAt;
+      const why = `host ${host} replied to input accepted at ${milliseconds(late)} ms, after host ${newer.host} had rebooted the VM at ${milliseconds(newer.at)} ms`;
       return { name: "one-runner", verdict: "fail", why };
     }
   }
@@ -215,9 +218,10 @@ function outputsOf(events: readonly RunEvent[]): readonly Output[] {
     const host = textField(event, "host");
     const boot = textField(event, "boot");
     const key = [event.source, boot, gen, host].join("\n");
-    const output = found.get(key) ?? { boot, gen, n, host, intakes: [] };
-    output.intakes.push({ at: numberField(event, "maxIntakeAtUs"), saidAt: event.at });
-    found.set(key, output);
+    const at = numberField(event, "maxIntakeAtUs");
+    const output = found.get(key) ?? { boot, gen, n, host, intakes: [], lastIntakeAt: at };
+    output.intakes.push({ at, saidAt: event.at });
+    found.set(key, { ...output, lastIntakeAt: Math.max(output.lastIntakeAt, at) });
   }
   return [...found.values()];
 }

@@ -4,6 +4,7 @@ import type { FailedReplies, HistoryLine, Micros, Recovery, RunEvent } from "../
 import { failuresIn } from "../failures.ts";
 import { phaseStart } from "../operations.ts";
 import { commonestFirst } from "../stats.ts";
+import { byTime } from "./gaps.ts";
 
 type Figures = Pick<Recovery, "applicationWaitMs" | "replies">;
 
@@ -16,8 +17,9 @@ export function applicationMeter(
   const failures = failuresIn(lines);
   const healthyUntil = phaseStart(lines, "fault") ?? 0;
   const usual = new Set(failures.filter(({ at }) => at < healthyUntil).map(({ label }) => label));
+  const during = byTime(failures, ({ at }) => at);
   return ({ stages }, from, to) => {
-    const labels = failures.filter(({ at }) => at >= from && at < to).map(({ label }) => label);
+    const labels = during(from, to).flatMap(({ at, label }) => (at < to ? label : []));
     const replies = commonestFirst(labels).map(([status, count]): FailedReplies => {
       const isMisleading = /^4\d\d$/.test(status) && !usual.has(status);
       return { status, count, ...(isMisleading && { isMisleading }) };

@@ -6,7 +6,7 @@ import { concerns } from "../../record/by-vm.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt } from "../events.ts";
-import { firstReturnAfter } from "./redundancy-reports.ts";
+import { firstReturnIn, RedundancyReports } from "./redundancy-reports.ts";
 
 /** It leaves every host running and every link up, so a failover during it mistakes slow for dead. */
 const SLOWING_FAULT = "delay-link";
@@ -29,16 +29,17 @@ export function countFalseFailovers(events: readonly RunEvent[], watched: Watche
 /** A step accounts for the failovers until it has healed and the system is redundant again. */
 function countInOneVm(events: readonly RunEvent[], { from, to, failoverUs }: Watched): number {
   const steps = faultsOf(events).filter(({ fault }) => fault !== SLOWING_FAULT);
-  const isCaused = (at: Micros): boolean =>
-    steps.some((step) => {
-      if (step.at > at) return false;
-      const noticedBy = healedAt(step, events) + failoverUs;
-      if (at <= noticedBy) return true;
-      // A later loss of redundancy is not this step's.
-      const early = events.filter((event) => event.at <= noticedBy);
-      if (Number.isFinite(firstReturnAfter(step.at, early))) return false;
-      return at <= firstReturnAfter(step.at, events);
-    });
+  const injections = eventsNamed(events, "fault");
+  const changes = new RedundancyReports().take(events);
+  const spans = steps.map((step) => {
+    const noticedBy = healedAt(step, injections) + failoverUs;
+    // A later loss of redundancy is not this step's.
+    const early = changes.filter(({ at }) => at <= noticedBy);
+    const isOver = Number.isFinite(firstReturnIn(step.at, early));
+    const returnAt = isOver ? noticedBy : firstReturnIn(step.at, changes);
+    return { from: step.at, to: Math.max(noticedBy, returnAt) };
+  });
+  const isCaused = (at: Micros): boolean => spans.some((span) => span.from <= at && at <= span.to);
   return failoversIn(events).filter((at) => at >= from && at <= to && !isCaused(at)).length;
 }
 

@@ -3,6 +3,7 @@
  * time between two acknowledged client operations.
  */
 import type { Micros } from "../../record/types.ts";
+import { partitionPoint } from "../stats.ts";
 
 /** A period without an acknowledgement, for all clients or for one. */
 export interface Gap {
@@ -54,6 +55,31 @@ export function paceAt(gaps: readonly Gap[], after: Micros, at: Micros): Micros 
     ({ from, to }) => from >= after && to <= at && to > at - PACE.withinUs,
   );
   return recent.map(lengthOf).sort((left, right) => right - left)[PACE.times - 1] ?? 0;
+}
+
+/** Returns the items that touch a period, ends included, in their original order. */
+export type During<Item> = (from: Micros, to: Micros) => readonly Item[];
+
+/** Indexes items by time, so that each fault reads only its own part of a long record. */
+export function byTime<Item>(
+  items: readonly Item[],
+  fromOf: (item: Item) => Micros,
+  toOf: (item: Item) => Micros = fromOf,
+): During<Item> {
+  const entries = items
+    .map((item, place) => ({ item, place, from: fromOf(item), to: toOf(item), latestTo: 0 }))
+    .sort((left, right) => left.from - right.from);
+  let latestTo = Number.NEGATIVE_INFINITY;
+  for (const entry of entries) {
+    latestTo = Math.max(latestTo, entry.to);
+    entry.latestTo = latestTo;
+  }
+  return (from, to) => {
+    const first = partitionPoint(entries, (entry) => entry.latestTo < from);
+    const end = partitionPoint(entries, (entry) => entry.from <= to);
+    const found = entries.slice(first, end).filter((entry) => entry.to >= from);
+    return found.sort((left, right) => left.place - right.place).map(({ item }) => item);
+  };
 }
 
 /** The first of equally long ones. */

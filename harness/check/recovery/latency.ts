@@ -6,7 +6,8 @@
  */
 import type { FaultLatency, Latency, Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
-import { summarize } from "../stats.ts";
+import { partitionPoint, summarize } from "../stats.ts";
+import { byTime } from "./gaps.ts";
 
 /** The probe's usual timeout. Availability counts only replies within it. */
 export const PROBE_DEADLINE_US = 2_000_000;
@@ -34,22 +35,22 @@ export function latencyMeter(
   record: LatencyRecord,
 ): (fault: { readonly at: Micros; readonly healedAt: Micros }) => FaultLatency {
   const { sent, baselineAt, faultsAt, until } = record;
-  const ends = sent.map((write) => Math.min(endOf(write, record), until));
-  const latency = (isInside: (from: Micros, to: Micros) => boolean): Latency =>
-    latencyOf(
-      sent.filter(({ invokedAt }, index) => isInside(invokedAt, ends[index] ?? until)),
-      record,
-    );
-  const before = latency((from, to) => from >= baselineAt && to < (faultsAt[0] ?? until));
+  const endedAt = (write: Operation): Micros => Math.min(endOf(write, record), until);
+  const openDuring = byTime(sent, ({ invokedAt }) => invokedAt, endedAt);
+  const served = sent.filter(({ end }) => end.kind === "ok");
+  const baseline = sent.filter(
+    (write) => write.invokedAt >= baselineAt && endedAt(write) < (faultsAt[0] ?? until),
+  );
+  const before = latencyOf(baseline, record);
   return ({ at, healedAt }) => {
-    const resumed = sent.find(({ invokedAt, end }) => invokedAt >= healedAt && end.kind === "ok");
+    const resumed = served[partitionPoint(served, ({ invokedAt }) => invokedAt < healedAt)];
     const over = Math.min(resumed?.invokedAt ?? until, until);
     const next = faultsAt.find((other) => other > healedAt) ?? until;
-    return {
-      before,
-      during: latency((from, to) => to >= at && from <= over),
-      after: latency((from, to) => from > over && from < next && to <= next),
-    };
+    const later = openDuring(over, next).filter(
+      (write) => write.invokedAt > over && write.invokedAt < next && endedAt(write) <= next,
+    );
+    const during = latencyOf(openDuring(at, over), record);
+    return { before, during, after: latencyOf(later, record) };
   };
 }
 

@@ -109,6 +109,7 @@ export function openWait(
       to > until && from < Math.min(before, until) ? Math.max(most, until - from) : most,
     0,
   );
+  if (longest === 0) return 0;
   const isQueueMoving = answered.some(
     ({ from, to, sentAt }) =>
       (isInPace || to - sentAt <= DISTANT_MAX) &&

@@ -16,7 +16,16 @@ import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
 import { applicationMeter } from "./application.ts";
 import { downtimeOf, tallyOf } from "./downtime.ts";
-import { type FaultWindow, type Gap, gapsIn, lengthOf, paceAt, windowOf } from "./gaps.ts";
+import {
+  byTime,
+  type During,
+  type FaultWindow,
+  type Gap,
+  gapsIn,
+  lengthOf,
+  paceAt,
+  windowOf,
+} from "./gaps.ts";
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { allowForPauses } from "./pauses.ts";
 import { openWait } from "./probe-waits.ts";
@@ -36,6 +45,8 @@ export interface RecoveryOptions {
   readonly isServiceRequired?: boolean;
   /** Availability includes the requests that the first fault cut off. Default false. */
   readonly countsCutOff?: boolean;
+  /** Each fault was injected after the recovery from the one before, so they share no gap. */
+  readonly areSeparate?: boolean;
   /** Default: each fault is one failure, which lasts until it is healed. */
   readonly effectOf?: (fault: FaultInstant) => FaultEffect;
 }
@@ -83,42 +94,29 @@ export function checkRecovery(
     until: faultPhaseEnd,
     ...(options.timeoutMs === undefined ? {} : { timeoutUs: options.timeoutMs * 1_000 }),
   };
-  const relevant = recoveryEvents(events);
-  const lags = lines.filter((line) => line.type === "lag");
+  const shared = {
+    period,
+    events: byTime(recoveryEvents(events), ({ at }) => at),
+    lags: byTime(
+      lines.filter((line) => line.type === "lag"),
+      ({ at }) => at,
+    ),
+  };
   const injections = eventsNamed(events, "fault");
   const redundancyOf = redundancyMeter(events, options.convergedAt ?? Infinity, options.effectOf);
   const ofApplication = applicationMeter(lines, events);
   const meters = probes.map((probe) => ({
     probe,
-    gaps: gapsOf(probe, faults[0]?.at ?? 0, options.convergedAt),
+    observe: observerOf(probe, faults[0]?.at ?? 0, options),
     latencyAround: latencyMeter({ sent: probe.sent, givenUp: probe.givenUp, ...periods }),
   }));
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
-    return meters.map(({ probe, gaps, latencyAround }): Recovery => {
-      const { site, waits, baselineLongest } = probe;
-      const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
-      const pace = paceAt(gaps.closed, fault.at, Math.min(next, gaps.open.to));
-      const window = windowOf(fault.at, next, noise + pace, gaps.open.to);
-      // The reply after the measurement shows whether the service kept its pace.
-      const isInPace = gaps.nextAck - gaps.open.from <= noise + pace && pace > noise;
-      const entry = recoverFrom(fault, {
-        gaps: gapsIn(gaps.closed, window),
-        open: gapsIn([gaps.open], window)[0] ?? null,
-        waits: gapsIn(waits.spans, window),
-        openWaitUs: openWait(waits, window, isInPace ? noise + pace : noise, isInPace),
-        isInPace,
-        keepsFailing: gaps.keepsFailing,
-        window,
-        baselineLongest,
-        baselineWait: waits.baselineLongest,
-        period,
-        sent: probe.sent,
-        lags,
-        events: relevant,
-        redundancy: redundancyOf(fault, next),
-      });
+    const redundancy = redundancyOf(fault, next);
+    return meters.map(({ probe, observe, latencyAround }): Recovery => {
+      const { site } = probe;
+      const entry = recoverFrom(fault, { ...observe(fault.at, next), ...shared, redundancy });
       const writeLatencyMs = latencyAround(span);
       const bounded = allowForPauses(entry, { from: fault.at, to: next }, probe.pauses);
       const more = { writeLatencyMs, ...ofApplication(bounded, fault.at, next) };
@@ -145,7 +143,8 @@ function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summ
   );
 }
 
-interface Observed {
+/** What one probe saw in the window of one fault. */
+interface Probed {
   readonly gaps: readonly Gap[];
   /** This fault's part of the gap that no acknowledgement ended. */
   readonly open: Gap | null;
@@ -157,11 +156,56 @@ interface Observed {
   readonly keepsFailing: boolean;
   readonly baselineLongest: number;
   readonly baselineWait: number;
+  readonly sent: During<Operation>;
+}
+
+interface Observed extends Probed {
   readonly period: number;
-  readonly sent: readonly Operation[];
-  readonly lags: readonly Lag[];
-  readonly events: readonly RunEvent[];
+  readonly lags: During<Lag>;
+  readonly events: During<RunEvent>;
   readonly redundancy: RedundancyFigures;
+}
+
+function observerOf(
+  probe: SiteProbe,
+  firstFault: Micros,
+  { convergedAt, areSeparate }: RecoveryOptions,
+): (at: Micros, next: Micros) => Probed {
+  const { waits, baselineLongest } = probe;
+  const { closed, open, nextAck, keepsFailing } = gapsOf(probe, firstFault, convergedAt);
+  const gapsDuring = byTime(
+    closed,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
+  const waitsDuring = byTime(
+    waits.spans,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
+  const sent = byTime(probe.sent, ({ invokedAt }) => invokedAt);
+  const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
+  return (at, next) => {
+    const gaps = gapsDuring(at, next);
+    const spans = waitsDuring(Math.min(at, open.to), next);
+    const pace = paceAt(gaps, at, Math.min(next, open.to));
+    const shared = windowOf(at, next, noise + pace, open.to);
+    const window = areSeparate && Number.isFinite(next) ? { ...shared, before: at } : shared;
+    // The reply after the measurement shows whether the service kept its pace.
+    const isInPace = nextAck - open.from <= noise + pace && pace > noise;
+    return {
+      gaps: gapsIn(gaps, window),
+      open: gapsIn([open], window)[0] ?? null,
+      waits: gapsIn(spans, window),
+      openWaitUs: openWait({ ...waits, spans }, window, isInPace ? noise + pace : noise, isInPace),
+      isInPace,
+      keepsFailing,
+      window,
+      baselineLongest,
+      baselineWait: waits.baselineLongest,
+      sent,
+    };
+  };
 }
 
 function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
@@ -196,7 +240,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     measuredMs,
     resolutionMs,
     ...silence,
-    stages: stagesOf(longest, fault, observed.events),
+    stages: stagesOf(longest, fault, observed.events(Math.min(longest.from, fault.at), longest.to)),
     ...redundancy,
     otherGaps: observed.gaps
       .filter((gap) => gap.to <= longest.from || gap.from >= longest.to)

@@ -62,7 +62,10 @@ export class RedundancyReports {
 
 /** The first report of redundancy after `at`. It is `at` if none was lost, and else infinite. */
 export function firstReturnAfter(at: Micros, events: readonly RunEvent[]): Micros {
-  const changes = new RedundancyReports().take(events);
+  return firstReturnIn(at, new RedundancyReports().take(events));
+}
+
+export function firstReturnIn(at: Micros, changes: readonly RedundancyChange[]): Micros {
   const restored = changes.find((change) => change.at >= at && change.state === "redundant");
   return restored?.at ?? (changes.at(-1)?.state === "redundant" ? at : Infinity);
 }

@@ -3,6 +3,7 @@
  * clusters. A loss is one such period. Hosts report a silent failure only after a timeout, so a
  * loss starts at the failure that explains it.
  */
+import { eventsNamed } from "../../record/events.ts";
 import type { Micros, Recovery, RunEvent } from "../../record/types.ts";
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { withoutClientNetwork } from "./client-network.ts";
@@ -87,6 +88,7 @@ export function redundancyMeter(
   }),
 ): (fault: FaultInstant, next: Micros) => RedundancyFigures {
   const changes = new RedundancyReports().take(recoveryEvents(events));
+  const injections = eventsNamed(events, "fault");
   const effects = faultsOf(events).map((fault) => effectOf(fault));
   const failures = effects.flatMap((effect) => effect.failures);
   const cuts = effects.flatMap((effect) => effect.clientCuts ?? []);
@@ -98,7 +100,7 @@ export function redundancyMeter(
     state === "pre-elected" ? { from: at, to: changes[index + 1]?.at ?? Infinity } : [],
   );
   return (fault, next) => {
-    const lastsUntil = effectOf(fault).isRecurring ? healedAt(fault, events) : next;
+    const lastsUntil = effectOf(fault).isRecurring ? healedAt(fault, injections) : next;
     const window = { from: fault.at, to: Math.max(next, lastsUntil) };
     const own = losses
       .filter(({ from, to }) => to > window.from && (from <= window.from || from < window.to))

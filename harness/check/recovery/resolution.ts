@@ -4,7 +4,7 @@
  */
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
-import type { Gap } from "./gaps.ts";
+import type { During, Gap } from "./gaps.ts";
 
 export type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 
@@ -12,8 +12,8 @@ export type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 const LAG_REPORTED_WITHIN_US = 100_000;
 
 /** How late the clients' own timers were during the gap. */
-export function worstLag(gap: Gap, lags: readonly Lag[]): Micros {
-  const within = lags.filter(({ at }) => at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN_US);
+export function worstLag(gap: Gap, lags: During<Lag>): Micros {
+  const within = lags(gap.from, gap.to + LAG_REPORTED_WITHIN_US);
   return within.reduce((worst, { lagUs }) => Math.max(worst, lagUs), 0);
 }
 
@@ -21,12 +21,11 @@ export function worstLag(gap: Gap, lags: readonly Lag[]): Micros {
  * The longest time between two requests in the gap where scheduled writes were skipped, and
  * otherwise 0.
  */
-export function spacingIn(gap: Gap, sent: readonly Operation[]): Micros {
+export function spacingIn(gap: Gap, sent: During<Operation>): Micros {
   let longest = 0;
   let sentAt = gap.from;
   let wasHeldBack = false;
-  for (const { invokedAt, end } of sent) {
-    if (invokedAt < gap.from || invokedAt > gap.to) continue;
+  for (const { invokedAt, end } of sent(gap.from, gap.to)) {
     const isHeldBack = end.kind === "fail" && end.error === NOT_SENT;
     if (wasHeldBack) longest = Math.max(longest, invokedAt - sentAt);
     if (!isHeldBack) sentAt = invokedAt;

@@ -24,6 +24,7 @@ function fault(name: string, at: number): RunEvent {
 function recoveryOf(
   events: readonly RunEvent[],
   silent: { readonly from: number; readonly to: number },
+  areSeparate = false,
 ): readonly Recovery[] {
   const lines: HistoryLine[] = [
     { type: "phase", at: 0, phase: "calm" },
@@ -47,7 +48,7 @@ function recoveryOf(
     lines.push({ type: "ok", at: later + 5, ...read, value });
   }
   const record = { lines, operations: operationsOf(lines), events };
-  return checkRecovery(record, { convergedAt: END - 10_000 }).recovery;
+  return checkRecovery(record, { convergedAt: END - 10_000, areSeparate }).recovery;
 }
 
 await t.test("a harmless fault is not charged with the next fault's downtime", (t) => {
@@ -76,5 +77,13 @@ await t.test("an outage that two faults share is charged to both", (t) => {
     const recovery = recoveryOf(events, { from: 1_001_000, to: 1_231_000 });
     t.match(recovery, [{ interruptionMs: 232 }, { interruptionMs: 232 }], `${second} µs`);
   }
+  t.end();
+});
+
+await t.test("separate faults share no gap, however close they are", (t) => {
+  const events = [fault("kill-host", 3_000_000), fault("kill-host", 3_005_000)];
+  const silent = { from: 3_005_000, to: 3_235_000 };
+  t.match(recoveryOf(events, silent), [{ interruptionMs: 232 }, { interruptionMs: 232 }]);
+  t.match(recoveryOf(events, silent, true), [{ interruptionMs: 2 }, { interruptionMs: 232 }]);
   t.end();
 });
