@@ -27,6 +27,7 @@ import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { takeBaseline } from "./timeline/baseline.ts";
 import { describeHosts } from "./timeline/converge.ts";
+import { awaitMembers, writeBack } from "./timeline/guest-up.ts";
 import { Injections } from "./timeline/injections.ts";
 import { awaitRecovery, withObservedDeadline } from "./timeline/recovery.ts";
 import { rehearseCrowd } from "./timeline/series.ts";
@@ -63,6 +64,8 @@ export class RunSession {
   readonly onProgress: OnProgress;
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
+  /** A suite may write before the load starts, and a write-back would hide a missing fsync. */
+  hasOwnClients = false;
   #workload: Workload | null = null;
   readonly #guestLogs: GuestLogs | null;
   #faultPhaseEnd: FaultPhaseEnd | null = null;
@@ -96,6 +99,7 @@ export class RunSession {
       );
     }
     this.onProgress("the cluster is redundant");
+    await awaitMembers(this);
   }
 
   /**
@@ -118,7 +122,8 @@ export class RunSession {
     const { plan } = this;
     const rehearse = (): Promise<void> => rehearseCrowd({ rig, plan, injections, workload });
     const lastly = plan.failovers === undefined ? undefined : rehearse;
-    await takeBaseline({ rig: waits, load, workload, onProgress, lastly }, startedAt);
+    const onWarm = this.hasOwnClients ? undefined : () => writeBack(this);
+    await takeBaseline({ rig: waits, load, workload, onProgress, onWarm, lastly }, startedAt);
     const settled = atCurrentRate(load, workload);
     if (settled.probePeriodMs !== started.probePeriodMs)
       onProgress(describeLoad(settled, probePeriodMs));
@@ -151,6 +156,7 @@ export class RunSession {
     }
     const run = { rig, plan, injections, workload: this.#workload, onProgress };
     const hasConverged = hasFaultPhase && (await awaitRecovery(run));
+    if (hasFaultPhase) await awaitMembers(this);
     this.machine?.stop();
     this.#guestLogs?.report();
     this.#faultPhaseEnd = { hasFaultPhase, hasConverged };
@@ -191,6 +197,8 @@ export class RunSession {
       onWait("nothing can be read back: the guest does not start");
       await this.#workload?.stop?.();
     }
+    // A heal may have booted the guest, and a member may have exited meanwhile.
+    if (hasFaultPhase) await awaitMembers(this);
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
     if (rig.examine !== undefined) onProgress("comparing the copies");

@@ -175,10 +175,21 @@ interface HarnessEvents {
     /** With `waiting`, since 0.11.0. A member that turns out to be a job later is `completed`. */
     hasCheck?: boolean;
     isJob?: boolean;
+    /** With `waiting`: the requests go through it, or through a member that depends on it. */
+    isServing?: boolean;
     /** With `left-down`: it has no policy that Docker would start, or its `dependency` failed. */
     cause?: "restart-policy" | "dependency";
     dependency?: string;
   };
+  /** The run has waited for the members. `logs` has the last lines of those that are not up. */
+  "members-awaited": {
+    isOverdue: boolean;
+    logs: readonly { member: string; lines: readonly string[] }[];
+  };
+  /** A native guest's page cache was written back, unless that took too long. `fromAtUs`: after a fault. */
+  "written-back": { isDone: boolean; fromAtUs?: number };
+  /** A reboot lost or emptied so many files that were written under load. */
+  "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
   /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
   "guest-data": { outside: readonly string[] };
   /** The files that an isolated program wrote outside the volume. */

@@ -34,6 +34,8 @@ export interface System {
   machinesOf?(vm: string): MachineFaults;
   /** Boots a VM image that has powered itself off on `host`. False if it has not. */
   powerOnGuest?(host: string): Promise<boolean>;
+  /** Present for a native program or compose guest on real hosts, unless it runs in a VM. */
+  readonly guestCache?: GuestCache;
   /** A host's internal state, which `replay --until` prints. */
   inspect?(host: string): HostDetails;
   /** Present in a system that places VMs on hosts with spare memory. */
@@ -82,6 +84,16 @@ export interface System {
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
   readonly node?: (name: string) => NodePlace;
+}
+
+/** The page cache of a native guest, which a failover loses. */
+export interface GuestCache {
+  /** False if the host that runs the guest did not finish in time. */
+  writeBack(withinMs: number): Promise<boolean>;
+  /** Remembers the files of a compose guest's volumes that a power loss would take now. */
+  noteFilesAtRisk(): Promise<void>;
+  /** Reports `files-lost` for those of them that are now missing or empty, and forgets them. */
+  reportLostFiles(): Promise<void>;
 }
 
 /** What faults can do only to the services of a compose file. */

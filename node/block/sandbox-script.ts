@@ -16,7 +16,7 @@
  *
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends. An isolated program's first boot
- * also reports `installing`, and every program replies `flushed` to the line `flush`.
+ * also reports `installing`, and the lines `flush` and `files` are those of page-cache.ts.
  */
 import {
   attachData,
@@ -26,6 +26,7 @@ import {
   mountView,
   startNetwork,
 } from "./isolation-script.ts";
+import { listFilesScript } from "./page-cache.ts";
 import { line, quote } from "./shell.ts";
 import { withSyncRelay } from "./sync-relay.ts";
 
@@ -39,7 +40,7 @@ export const DATA_DIR = `${VOLUME}/data`;
 export const INSTALLED = "installed";
 /** In a bare sandbox, a link to the loop device. It ends with the sandbox, so it is never stale. */
 export const LOOP_LINK = `${ROOT}/loop`;
-const FLUSH_PIPE = `${ROOT}/.flush`;
+const CACHE_PIPE = `${ROOT}/.cache`;
 const NOBODY = 65_534;
 export const AS_ROOT = ["--reuid=0", "--regid=0", "--clear-groups", "--inh-caps=-all"];
 
@@ -117,7 +118,7 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     exec 3<&- 4>&- 5<&-
     while read -r signal; do
       case $signal in
-        flush) echo >${FLUSH_PIPE} & ;;
+        flush | files) echo "$signal" >${CACHE_PIPE} & ;;
         *) kill -s "$signal" -- -1 ;;
       esac
     done`;
@@ -204,8 +205,17 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const installed = `${VOLUME}/${INSTALLED}`;
   const program = [...as, ...plan.command];
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
-  const offerFlush = `mkfifo ${FLUSH_PIPE}
-    while read -r _ <${FLUSH_PIPE}; do ${sync(installed)}; echo flushed >&4; done &`;
+  // A flush renews the time of `installed`. Each line of a reply is one write, so none is torn.
+  const offerFlush = `mkfifo ${CACHE_PIPE}
+    while read -r request; do
+      if [ "$request" = flush ]; then
+        ${sync(installed)}
+      else
+        (set +e; cd ${DATA_DIR}; ${listFilesScript(installed, `${ROOT}/.files`)}) 2>/dev/null </dev/null |
+          sed -u 's/^/cache /' >&4
+      fi
+      echo cache done >&4
+    done <>${CACHE_PIPE} &`;
   if (plan.isContainer === true) return containerScript(plan, offerFlush);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
     ${isolation === undefined ? "" : `[ -e ${installed} ] || echo installing >&4`}

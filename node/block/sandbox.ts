@@ -6,8 +6,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Server } from "node:net";
 import { createInterface } from "node:readline";
-import type { Duplex, Writable } from "node:stream";
+import type { Duplex } from "node:stream";
+import type { ChangedFile } from "../ports/machine-client.ts";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
+import { PageCache, parseFiles } from "./page-cache.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
 
 export interface RelayOptions {
@@ -39,13 +41,12 @@ export interface SandboxOptions extends SandboxProgram {
 export interface Sandbox {
   /** Resolves once its processes, mounts and loop device are gone. */
   readonly ended: Promise<void>;
-  /**
-   * At an isolated program's first boot, flushes what it has written so far. Programs create keys
-   * and settings there without fsync, and a server in use has long since written those back.
-   */
-  finishInstall?(done: () => void): void;
-  /** Writes back what an isolated program has not synced. */
+  /** This is the first boot of an isolated program, or of a member of a compose guest. */
+  readonly isSettingUp?: boolean;
+  /** Writes back what the program has not synced. */
   flush?(done: () => void): void;
+  /** The files below `DATA_DIR` that have changed since the last `flush`. Null if too many. */
+  listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
   /** Asks the supervisor of a compose guest to end a set-up. */
   stopMembers?(): void;
   /** Stops or continues every process. */
@@ -70,24 +71,6 @@ export function checkBlank(device: NbdDevice): Promise<boolean> {
       resolve(Buffer.from(bytes).readUInt16LE() !== EXT4_MAGIC.value),
     ),
   );
-}
-
-/** Implements `flush` and `finishInstall` from the script's two reports. */
-function installOf(commands: Writable) {
-  let isInstalling = false;
-  let onFlushed: (() => void) | undefined;
-  const flush = (done: () => void): void => {
-    onFlushed = done;
-    if (commands.writable) commands.write("flush\n");
-  };
-  return {
-    flush,
-    installing(): void {
-      isInstalling = true;
-    },
-    flushed: (): void => onFlushed?.(),
-    finish: (done: () => void): void => (isInstalling ? flush(done) : done()),
-  };
 }
 
 /** Node has no public way to let a child inherit a listening socket. */
@@ -116,7 +99,8 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   let hasExitStatus = false;
   let isPowerCut = false;
   let isFrozen = false;
-  const install = installOf(child.stdin);
+  let isSettingUp = false;
+  const cache = new PageCache(child.stdin);
   const end = (): void => {
     disk.destroy();
     child.stdin.destroy();
@@ -131,7 +115,8 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     .on("error", end)
     .on("line", (line) => {
       if (line === "mounted") return options.onMounted();
-      if (line === "installing" || line === "flushed") return install[line]();
+      isSettingUp ||= line === "installing";
+      if (line.startsWith("cache ")) return cache.take(line.slice("cache ".length));
       if (line === "open") return relay?.onOpen();
       if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
       if (!line.startsWith("exit")) return options.onReport?.(line);
@@ -147,8 +132,11 @@ export function startSandbox(options: SandboxOptions): Sandbox {
         resolve();
       });
     }),
-    finishInstall: install.finish,
-    flush: install.flush,
+    get isSettingUp() {
+      return isSettingUp;
+    },
+    flush: (done) => cache.ask("flush", () => done()),
+    listFiles: (done) => cache.ask("files", (reply) => done(parseFiles(reply))),
     stopMembers: () => void reports.write("stop\n"),
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)

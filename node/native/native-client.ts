@@ -12,7 +12,12 @@ import type { BootBlock, Entry, MachineSpec } from "../core/machine/entry.ts";
 import type { HostView } from "../core/machine/host-view.ts";
 import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
-import type { MachineCallbacks, MachineClient, Timers } from "../ports/machine-client.ts";
+import type {
+  ChangedFile,
+  MachineCallbacks,
+  MachineClient,
+  Timers,
+} from "../ports/machine-client.ts";
 import type { HostVolumes } from "./host-volumes.ts";
 import type { GuestProgram, Program, ProgramBoot } from "./program.ts";
 import { SiteMachine, type SiteOptions } from "./site-machine.ts";
@@ -138,6 +143,11 @@ export class NativeClient implements MachineClient {
   flush(done: () => void): void {
     if (this.#running === null) done();
     else this.#running.machine.flush(done);
+  }
+
+  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
+    if (this.#running?.machine.listFiles === undefined) done(null);
+    else this.#running.machine.listFiles(done);
   }
 
   powerOn(): boolean {

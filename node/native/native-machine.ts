@@ -12,6 +12,7 @@ import { startEmulator } from "../block/emulator.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
+import type { ChangedFile } from "../ports/machine-client.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
 import { Members } from "./members.ts";
@@ -185,8 +186,9 @@ export class NativeMachine implements Program {
       this.#members.take(`member ${this.#file.clientMember} listening`);
       await this.#members.ready;
     }
-    if (this.#sandbox?.finishInstall === undefined) this.#serve(supervisor);
-    else this.#sandbox.finishInstall(() => this.#serve(supervisor));
+    // A set-up that was never written back is repeated on an empty volume, so it precedes clients.
+    if (this.#sandbox?.isSettingUp === true) this.#sandbox.flush?.(() => this.#serve(supervisor));
+    else this.#serve(supervisor);
   }
 
   #takeExit(exit: Exit): void {
@@ -273,6 +275,11 @@ export class NativeMachine implements Program {
     };
     if (this.isServing && this.#sandbox?.flush !== undefined) this.#sandbox.flush(flushed);
     else done();
+  }
+
+  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
+    if (this.isServing && this.#sandbox?.listFiles !== undefined) this.#sandbox.listFiles(done);
+    else done(null);
   }
 
   /** Kills the program. The next run reports a trap. */

@@ -1,5 +1,6 @@
 import type { VmBoot } from "../core/identity.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
+import type { MachineClient } from "../ports/machine-client.ts";
 import type { MirroredVolume, StoredVolume } from "./volume.ts";
 
 /** One boot of a native guest, as node/native/native-client.ts drives it. */
@@ -17,6 +18,7 @@ export interface Program {
   powerOn?(): boolean;
   /** Writes back its page cache, if the host can reach that. */
   flush(done: () => void): void;
+  readonly listFiles?: MachineClient["listFiles"];
   /** Kills it. The next run reports a trap. */
   fail(why: string): void;
   /** Calls `done` once its processes are gone. */

@@ -5,6 +5,7 @@
  * The program and the copy never write at the same time, so they share one numbering of writes.
  * Rule numbers refer to docs/internals/protocol.
  */
+
 import type { CopyReply, CopyRequest, Sums } from "../core/dr/contract/messages.ts";
 import {
   type Found,
@@ -16,6 +17,7 @@ import {
 import { invariant } from "../core/invariant.ts";
 import type { Entry, GuestWrite, MachineResult } from "../core/machine/entry.ts";
 import { type Lba, ZERO_BLOCK_SUM } from "../core/units.ts";
+import type { ChangedFile } from "../ports/machine-client.ts";
 import { type GuestProgram, NO_TRAFFIC, type Program } from "./program.ts";
 import { type Routine, RoutineRunner } from "./routine.ts";
 import { SiteDisk } from "./site-disk.ts";
@@ -155,6 +157,11 @@ export class SiteMachine implements Program {
   flush(done: () => void): void {
     if (this.#phase.guest === undefined) done();
     else this.#phase.guest.flush(done);
+  }
+
+  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
+    if (this.#phase.guest?.listFiles === undefined) done(null);
+    else this.#phase.guest.listFiles(done);
   }
 
   powerOn(): boolean {

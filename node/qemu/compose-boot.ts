@@ -78,7 +78,7 @@ export class ComposeBoot {
       await members.ready;
       await untilReady(file, ending.signal);
       if (ending.signal.aborted) return;
-      sandbox.finishInstall?.(() => {
+      sandbox.flush?.(() => {
         isSetUp = true;
         sandbox.stopMembers?.();
       });

@@ -16,5 +16,8 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-progress",
   "guest-io",
   "guest-volume",
+  "members-awaited",
+  "written-back",
+  "files-lost",
   "checkpoints",
 ]);

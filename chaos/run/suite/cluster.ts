@@ -25,6 +25,7 @@ import { openRunRecord } from "../run-record.ts";
 import { ScriptedSession } from "../scripted-session.ts";
 import { stepOf } from "../timeline/by-hand.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
+import { writeBack } from "../timeline/guest-up.ts";
 import { patienceUs } from "../timeline/spans.ts";
 import type { Cluster, ClusterDriver, Host } from "./contract.ts";
 import { loadsOf } from "./loads.ts";
@@ -66,6 +67,8 @@ export async function openCluster(
   const clients = rig.clients?.() ?? [];
   try {
     await session.untilRedundant();
+    await writeBack(session);
+    session.hasOwnClients = true;
     return { clients, ...clusterOf(session, options, await saveDisks(rig)) };
   } catch (error: unknown) {
     await session.abandon();

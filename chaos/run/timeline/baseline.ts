@@ -27,6 +27,8 @@ export interface BaselineRun {
   readonly load: Pick<Plan["workload"], "spec" | "enough" | "choosesRate">;
   readonly workload: Workload;
   readonly onProgress: (line: string) => void;
+  /** Runs before each baseline that may count, when the service has begun to reply. */
+  readonly onWarm?: (() => Promise<void>) | undefined;
   /** Runs at the end of the baseline that was healthy. */
   readonly lastly?: (() => Promise<void>) | undefined;
 }
@@ -100,6 +102,9 @@ function afterReplies(workload: Workload, replies?: number): () => boolean {
 async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
   const { rig, load, workload } = run;
   const before = workload.probeStatus?.() ?? null;
+  // A baseline that begins without replies measures the start-up.
+  const wasCold = before?.fastestUs === null && load.spec.warmUpMs > 0;
+  if (!wasCold && run.onWarm !== undefined) await run.onWarm();
   const began = rig.now();
   await workload.phase("calm");
   await runFor(run, load.spec.calmMs, load.enough?.calm);
@@ -112,8 +117,6 @@ async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
   const isDecided = (): boolean => status().isSteady || hasFailed();
   if (!isDecided()) await rig.waitFor(isDecided, deadline);
   const after = status();
-  // A baseline that began without replies has measured the start-up.
-  const wasCold = before.fastestUs === null && load.spec.warmUpMs > 0;
   const fastestUs = after.fastestUs ?? 0;
   const isQueueing = hasQueueChanged(before.fastestUs ?? fastestUs, fastestUs, rig.now() - began);
   const isServedWell = after.isSteady && !hasFailed() && !isQueueing;

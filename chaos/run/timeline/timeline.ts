@@ -21,12 +21,13 @@ import { markRandomRun } from "../../faults/overlaps.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import { settleGuest } from "./guest-up.ts";
 import type { Injection, Injections } from "./injections.ts";
 import { downSiteOf } from "./operate.ts";
 import type { Search } from "./search.ts";
 import { awaitInstant, awaitRepair, type SeriesRun } from "./series.ts";
 import { patienceUs } from "./spans.ts";
-import { createCondition } from "./waits.ts";
+import { createCondition, isRequired } from "./waits.ts";
 
 const WRITE_DEADLINE_US = 2_000_000;
 /** A random plan skips a step whose trigger does not occur within this time. */
@@ -96,6 +97,8 @@ class Timeline {
         const when = { ...step.when, plusMs: 0 };
         isReached = await this.#reach({ ...step, when, waitBeforeMs: 0 }, start);
       }
+      if (isReached && this.#rig.real !== undefined)
+        await this.#prepareGuest(step, index, workload);
       if (isReached && this.#series !== null && isFaultStep(step))
         isReached = await awaitInstant(this.#series, number);
       if (!isReached) {
@@ -120,6 +123,24 @@ class Timeline {
         await this.#take(step, number, step.atMs === null ? undefined : start + step.atMs * 1_000);
     }
     await this.#wait(this.#plan.waitAfterMs);
+  }
+
+  /** A step at a set time or in the middle of a recovery must not wait for a native guest. */
+  async #prepareGuest({ when }: PlanStep, index: number, workload: Workload): Promise<void> {
+    const isRecovered = when !== null && isRequired(when) && when.after !== "service";
+    const isFirst = index === 0 && (when === null || when.after === "calm" || isRecovered);
+    if (!isFirst && !isRecovered) return;
+    const rig = this.#rig;
+    const run = {
+      rig,
+      plan: this.#plan,
+      injections: this.#injections,
+      onProgress: this.#onProgress,
+    };
+    // In a series, the crowd puts writes at risk.
+    const loadMs = this.#series === null ? this.#plan.workload.spec.calmMs : 0;
+    if (!isFirst) await settleGuest(run, workload, loadMs);
+    await rig.guestCache?.noteFilesAtRisk();
   }
 
   /**

@@ -1,70 +1,79 @@
 /** The members of a compose guest in a live cluster, as its active host reports them. */
 
+import { isUp, type Member, MemberStates } from "../../../harness/check/native/member-states.ts";
+import { counted } from "../../../harness/check/wording.ts";
 import { type DrStatus, RECOVERY_HOST, RECOVERY_SOURCE } from "../../../harness/record/dr.ts";
 import { type EventSource, eventFold } from "../../../harness/record/event-fold.ts";
-import { isEvent } from "../../../harness/record/events.ts";
+import type { Micros } from "../../../harness/record/types.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import type { ClusterAlert, ClusterStatus, MemberStatus, VmStatus } from "./control/control.ts";
 
-const TROUBLE: readonly MemberStatus["state"][] = ["unhealthy", "restarting", "exited"];
 const HINT =
   "Read its lines in `docker compose logs host-a host-b`. A member that has exited starts again at the guest's next boot.";
 
-/** Stands for both hosts at Level 3, where the members keep their state through a takeover. */
-const IN_VM = "vm";
-
 /** A compose guest is its cluster's only VM. */
-const membersByHost = eventFold(
-  () => new Map<string, Map<string, MemberStatus>>(),
-  (hosts, event) => {
-    if (isEvent(event, "guest") && event.isCheckpointed === true)
-      hosts.set(IN_VM, hosts.get(IN_VM) ?? new Map<string, MemberStatus>());
-    if (event.what === "guest-mounted") hosts.delete(event.source);
-    if (!isEvent(event, "guest-member") || event.state === "listening") return hosts;
-    const { member: name, state, status } = event;
-    const source = hosts.has(IN_VM) ? IN_VM : event.source;
-    const members = hosts.get(source) ?? new Map<string, MemberStatus>();
-    const isRecreated = state === "recreated" || members.get(name)?.isRecreated === true;
-    members.set(name, {
-      name,
-      state: state === "started" ? "running" : state === "recreated" ? "waiting" : state,
-      ...(status !== undefined && { exitStatus: status }),
-      ...(isRecreated && { isRecreated }),
-    });
-    return hosts.set(source, members);
-  },
+const statesOf = eventFold(
+  () => new MemberStates(),
+  (states, event) => states.take(event),
 );
+
+function statusOf(member: Member, now: Micros): MemberStatus {
+  const { name, state, status, exits, isRecreated } = member;
+  const hasEnded = state === "restarting" || state === "exited";
+  return {
+    name,
+    state: state === "started" ? "running" : state,
+    isUp: isUp(member, now),
+    ...(exits > 0 && { exits }),
+    ...(hasEnded && status !== undefined && { exitStatus: status }),
+    ...(isRecreated === true && { isRecreated }),
+  };
+}
 
 export function withMembers(
   vm: VmStatus,
-  rig: EventSource,
+  rig: EventSource & { now(): Micros },
   dr?: Pick<DrStatus, "active">,
 ): VmStatus {
-  const hosts = membersByHost(rig);
-  const latest = [...hosts.values()].at(-1);
-  if (latest === undefined || latest.size === 0) return vm;
+  const states = statesOf(rig);
+  if (states.latest.length === 0) return vm;
   const active = dr === undefined ? vm.active : (dr.active?.host ?? null);
   const source = active === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${active}`;
-  const running = active === null ? undefined : (hosts.get(IN_VM) ?? hosts.get(source));
-  const stopped = [...latest.keys()].map((name): MemberStatus => ({ name, state: "stopped" }));
-  return { ...vm, members: running === undefined ? stopped : [...running.values()] };
+  const running = active === null ? [] : states.on(source);
+  const members =
+    running.length > 0
+      ? running.map((member) => statusOf(member, rig.now()))
+      : states.latest.map(({ name }): MemberStatus => ({ name, state: "stopped", isUp: false }));
+  return { ...vm, members };
 }
 
 function membersIn({ vms = [] }: Pick<ClusterStatus, "vms">): readonly MemberStatus[] {
   return vms.flatMap(({ members = [] }) => members);
 }
 
-function describe({ name, state, exitStatus, isRecreated }: MemberStatus): string {
-  const exit = exitStatus === undefined ? "" : ` (status ${exitStatus})`;
-  return `${name} ${state}${exit}${isRecreated ? " with a new writable layer" : ""}`;
+/** Between two exits, a member that keeps restarting runs. */
+function isFailing({ state, isUp, exits = 0 }: MemberStatus): boolean {
+  return !isUp && (exits > 0 || state === "unhealthy" || state === "left-down");
+}
+
+function describe({ name, state, isUp, exits = 0, exitStatus, isRecreated }: MemberStatus): string {
+  const isStarting = !isUp && (state === "running" || state === "healthy");
+  const details = [
+    exitStatus !== undefined && `status ${exitStatus}`,
+    isStarting && exits === 0 && "starting",
+    (isStarting ? exits > 0 : exits > 1) && counted(exits, "exit"),
+  ].filter((detail) => detail !== false);
+  const more = details.length === 0 ? "" : ` (${details.join(", ")})`;
+  return `${name} ${state}${more}${isRecreated ? " with a new writable layer" : ""}`;
 }
 
 /** The row in `status`, and the card in the console. */
 export function memberFacts(status: Pick<ClusterStatus, "vms">): readonly Fact[] {
   const members = membersIn(status);
   if (members.length === 0) return [];
-  const up = members.filter(({ state }) => ["running", "healthy", "completed"].includes(state));
-  const tone = up.length === members.length ? "pass" : "fail";
+  const up = members.filter((member) => member.isUp);
+  const isDown = members.some((member) => isFailing(member) || member.state === "stopped");
+  const tone = up.length === members.length ? "pass" : isDown ? "fail" : "unknown";
   return [
     {
       label: "members",
@@ -76,8 +85,6 @@ export function memberFacts(status: Pick<ClusterStatus, "vms">): readonly Fact[]
 }
 
 export function memberAlerts(status: Pick<ClusterStatus, "vms">): readonly ClusterAlert[] {
-  const details = membersIn(status)
-    .filter(({ state }) => TROUBLE.includes(state))
-    .map(describe);
+  const details = membersIn(status).filter(isFailing).map(describe);
   return details.length === 0 ? [] : [{ code: "member-down", details, hint: HINT }];
 }

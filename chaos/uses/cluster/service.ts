@@ -30,6 +30,7 @@ import { IncidentWatch } from "./incidents/watch.ts";
 import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";
 import { stateOf, statusOf } from "./status.ts";
+import { keepWritingBack } from "./write-back.ts";
 
 export interface ServiceOptions {
   readonly name: string;
@@ -73,6 +74,7 @@ export class ClusterService implements LiveContext {
   #server: ControlServer | null = null;
   #last: Promise<unknown> = Promise.resolve();
   #pendingActs = 0;
+  readonly #stopWritingBack: () => void;
   #isStopped = false;
   #isPublished = false;
 
@@ -110,6 +112,7 @@ export class ClusterService implements LiveContext {
         });
       },
     );
+    this.#stopWritingBack = keepWritingBack(rig.guestCache);
     this.machine = new MachineLog(rig);
     this.incidents = new IncidentWatch({
       rig,
@@ -161,6 +164,7 @@ export class ClusterService implements LiveContext {
 
   close(): void {
     this.#server?.close();
+    this.#stopWritingBack();
     this.incidents.close();
     this.machine.close();
     this.faults.close();

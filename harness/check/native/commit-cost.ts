@@ -26,11 +26,12 @@ export function commitCost(
     end.kind === "ok" && !READS.includes(f) ? end.at : [],
   );
   const since = acknowledged.reduce((first, at) => Math.min(first, at), Number.POSITIVE_INFINITY);
+  const writtenBack = eventsNamed(events, "written-back").findLast(({ at }) => at < until);
   const total = { commits: 0, flushes: 0, bytes: 0 };
   for (const event of eventsNamed(events, "guest-io")) {
     const from = event.at - Number(event.spanUs);
-    // The period of the first write includes the creation of tables.
-    if (!(from > since) || event.at > until) continue;
+    // The period of the first write includes the creation of tables, and a write-back the start.
+    if (!(from > since) || event.at <= (writtenBack?.at ?? 0) || event.at > until) continue;
     total.commits += acknowledged.filter((at) => at > from && at <= event.at).length;
     total.flushes += Number(event.flushes);
     total.bytes += Number(event.bytes);

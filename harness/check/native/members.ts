@@ -1,58 +1,182 @@
-/** The check `members`: no member of a compose guest stays down after its own exit. */
-import { eventsNamed, type StoredEvent } from "../../record/events.ts";
-import type { Micros, RunEvent } from "../../record/types.ts";
+/**
+ * The check `members`: each member of a compose guest that was up before the first fault is up
+ * again whenever the run has waited for it (chaos/run/timeline/guest-up.ts).
+ */
+import { eventsNamed, isEvent, type StoredEvent } from "../../record/events.ts";
+import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import { escapeControls } from "../../support/input/escape.ts";
+import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { faultsOf, isAnnouncement } from "../events.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
+import {
+  describeMember,
+  isRunning,
+  isUp,
+  type Member,
+  MemberStates,
+  staysDown,
+} from "./member-states.ts";
 
-/** A single member's exit is that of the guest, which guest-exits.ts reports. */
-export function checkMembers(events: readonly RunEvent[]): GuestTrouble {
-  const changes = eventsNamed(events, "guest-member");
-  const servedAt = guestStarts(events)[0]?.at;
-  if (servedAt === undefined) return { checks: [], warnings: [] };
-  const described = (state: string): readonly string[] => {
-    const found = changes.filter((change) => change.at > servedAt && change.state === state);
-    const exitOf = (status: number | undefined): string =>
-      status === undefined ? "" : ` exited with status ${status}`;
-    return [
-      ...new Set(
-        found.map(({ member, status, source }) => `On ${source}, ${member}${exitOf(status)}`),
-      ),
-    ];
-  };
-  const warnings = [
-    ...described("restarting").map((exit) => `${exit}, and its restart policy started it again.`),
-    ...lateCompletions(changes, servedAt),
-    ...described("unhealthy").map((member) => `${member} failed its health check.`),
-  ];
-  const count = new Set(changes.map(({ member }) => member)).size;
-  if (count < 2) return { checks: [], warnings };
-  const name = "members";
-  const exits = described("exited");
-  if (exits.length === 0)
-    return {
-      checks: [
-        { name, verdict: "pass", why: `none of ${count} members stayed down after an exit` },
-      ],
-      warnings,
-    };
-  const why = `${exits.join(". ")}. No restart policy started it again; its output is in that host's guest log`;
-  return { checks: [{ name, verdict: "fail", why, concern: "exits" }], warnings };
+const seconds = (span: Micros): string => `${(span / 1e6).toFixed(1)} s`;
+
+/** Follows a run, for its waits and for its verdict. */
+export class MemberWatch {
+  readonly states = new MemberStates();
+  /** Of the host that last began to boot the guest, or to serve. */
+  source = "";
+  hasFault = false;
+  /** What was wrong with each member at the first fault. */
+  readonly failingBefore = new Map<string, string>();
+  readonly missed = new Map<string, Member & { readonly why: string }>();
+  /** The last member to come up, for each wait after a fault. */
+  readonly lastUp: Member[] = [];
+  #logs: NonNullable<StoredEvent<"members-awaited">["logs"]> = [];
+
+  /** The members that nothing is known to be wrong with. */
+  get expected(): readonly Member[] {
+    const isKnown = (name: string): boolean =>
+      this.failingBefore.has(name) || this.missed.has(name);
+    return this.states.on(this.source).filter(({ name }) => !isKnown(name));
+  }
+
+  take(event: RunEvent): this {
+    this.states.take(event);
+    const isActive = event.what === "dr-role" && event["role"] === "active";
+    if (isActive || isAnnouncement(event) || event.what === "guest-mounted")
+      this.source = event.source;
+    if (event.what === "operator" || (event.what === "fault" && event.state === "injected")) {
+      this.endBaseline(event.at);
+      this.miss(staysDown);
+    }
+    if (!isEvent(event, "members-awaited")) return this;
+    this.#logs = event.logs ?? [];
+    if (!this.hasFault) return this;
+    const up = this.expected.filter((member) => isUp(member, event.at));
+    if (event.isOverdue === true) this.miss((member) => !isUp(member, event.at));
+    this.lastUp.push(...up.sort((left, right) => right.since - left.since).slice(0, 1));
+    return this;
+  }
+
+  endBaseline(at: Micros): void {
+    if (this.hasFault) return;
+    this.hasFault = true;
+    for (const member of this.expected.filter((one) => isFailing(one, at)))
+      this.failingBefore.set(member.name, this.#describe(member));
+  }
+
+  miss(isMissing: (member: Member) => boolean): void {
+    for (const member of this.expected.filter(isMissing))
+      this.missed.set(member.name, {
+        ...member,
+        why: `On ${this.source}, ${this.#describe(member)}`,
+      });
+  }
+
+  #describe(member: Member): string {
+    const lines = this.#logs.find((log) => log.member === member.name)?.lines ?? [];
+    const quote = lines.length === 0 ? "" : `. It last logged: ${lines.join(" | ")}`;
+    return escapeControls(`${describeMember(member)}${quote}`);
+  }
 }
 
-/** The set-up waits for every known job, so a later success may be a server that has given up. */
-function lateCompletions(
+/** Releases up to 0.10.0, which reported no `hasCheck`, did not wait after a restart. */
+function isFailing(member: Member, at: Micros): boolean {
+  const hasRestarted = member.exits > 0 && member.hasCheck !== undefined;
+  return !isUp(member, at) && (hasRestarted || !isRunning(member));
+}
+
+export function checkMembers(
+  events: readonly RunEvent[],
+  writes: readonly Pick<AcknowledgedWrite, "ackedAt">[] = [],
+): GuestTrouble & { readonly notes: readonly string[] } {
+  const servedAt = guestStarts(events)[0]?.at;
+  if (servedAt === undefined) return { checks: [], warnings: [], notes: [] };
+  const watch = events.reduce((folded, event) => folded.take(event), new MemberWatch());
+  const end = events.at(-1)?.at ?? 0;
+  watch.endBaseline(end);
+  // These need no deadline.
+  watch.miss((member) => staysDown(member) || (member.state === "restarting" && member.exits > 1));
+  const changes = eventsNamed(events, "guest-member").filter(
+    ({ member = "" }) => !watch.failingBefore.has(member) && !watch.missed.has(member),
+  );
+  const warnings = [
+    ...[...watch.failingBefore.values()].map(
+      (why) => `Before any fault, ${why}. The run says nothing about how this member fails over.`,
+    ),
+    ...describeChanges(changes, servedAt),
+  ];
+  return { checks: resultOf(watch, events), warnings, notes: describeLast(watch, events, writes) };
+}
+
+function resultOf(watch: MemberWatch, events: readonly RunEvent[]): readonly CheckResult[] {
+  const name = "members";
+  const missed = [...watch.missed.values()];
+  if (missed.length > 0) {
+    const hasEnded = missed.some((member) => member.exits > 0 || staysDown(member));
+    const why = missed.map((member) => member.why).join(". ");
+    return [{ name, verdict: "fail", why, concern: hasEnded ? "exits" : "time" }];
+  }
+  const { expected, failingBefore, states } = watch;
+  // The check `recovery` reports a guest that did not serve again, and a single member.
+  if (expected.length + failingBefore.size < 2) return [];
+  const last = events.findLast(({ what }) => what === "members-awaited" || what === "fault");
+  const isReleased = states.latest.every(({ hasCheck }) => hasCheck === undefined);
+  if (!isReleased && last?.what !== "members-awaited") return [];
+  const open = expected.filter(
+    (member) =>
+      !isUp(member, events.at(-1)?.at ?? 0) &&
+      (!isRunning(member) || (member.exits > 1 && member.isListening !== true)),
+  );
+  if (isReleased && open.length > 0) {
+    const why = `the run did not wait for its members: ${open.map(describeMember).join(", and ")}. Run it again`;
+    return [{ name, verdict: "unknown", why }];
+  }
+  const others = failingBefore.size === 0 ? "" : " that were up before the faults";
+  return [{ name, verdict: "pass", why: `all ${expected.length} members${others} are up` }];
+}
+
+/** Names the member that came up longest after the first write of its failover. */
+function describeLast(
+  { lastUp }: MemberWatch,
+  events: readonly RunEvent[],
+  writes: readonly Pick<AcknowledgedWrite, "ackedAt">[],
+): readonly string[] {
+  const faults = faultsOf(events);
+  const starts = guestStarts(events);
+  const late = lastUp.flatMap(({ name, since, startedAt = since }) => {
+    const faultAt = faults.findLast(({ at }) => at < startedAt)?.at;
+    if (faultAt === undefined) return [];
+    const nextAt = faults.find(({ at }) => at > faultAt)?.at ?? Number.POSITIVE_INFINITY;
+    const servedAt = starts.findLast(({ at }) => at > faultAt && at < nextAt)?.at ?? faultAt;
+    const acked = writes.map(({ ackedAt }) => ackedAt).filter((at) => at > servedAt);
+    const lateUs = since - acked.reduce((first, at) => Math.min(first, at), since);
+    return lateUs > 0 ? { name, lateUs, afterUs: since - faultAt } : [];
+  });
+  return late
+    .sort((left, right) => right.lateUs - left.lateUs)
+    .slice(0, 1)
+    .map(
+      ({ name, lateUs, afterUs }) =>
+        `The last member, ${name}, was back ${seconds(afterUs)} after the fault, which is ${seconds(lateUs)} after the first write.`,
+    );
+}
+
+function describeChanges(
   changes: readonly StoredEvent<"guest-member">[],
   servedAt: Micros,
 ): readonly string[] {
-  const completions = changes.filter(({ state }) => state === "completed");
-  return completions
-    .filter(
-      (change) =>
-        change.at > servedAt &&
-        completions.find(({ member }) => member === change.member) === change,
-    )
-    .map(
-      ({ member }) =>
-        `${member} exited with status 0, and was taken for a job. If it must keep running, give it the label faultline.job: false.`,
-    );
+  const completed = new Set<string>();
+  const warnings = changes.flatMap(({ at, source, member = "", state, status }) => {
+    // The set-up waits for every known job, so a later success may be a server that has given up.
+    const isNewJob = state === "completed" && !completed.has(member);
+    if (isNewJob) completed.add(member);
+    if (at <= servedAt) return [];
+    if (isNewJob)
+      return `${member} exited with status 0, and was taken for a job. If it must keep running, give it the label faultline.job: false.`;
+    if (state === "restarting")
+      return `On ${source}, ${member} exited with status ${status}, and its restart policy started it again.`;
+    return state === "unhealthy" ? `On ${source}, ${member} failed its health check.` : [];
+  });
+  return [...new Set(warnings)];
 }

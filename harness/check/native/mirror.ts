@@ -75,9 +75,12 @@ function bypassesMirror({ periods, writes, isLast }: Boot): boolean {
 function bootsOf(events: readonly RunEvent[], all: readonly AcknowledgedWrite[]): readonly Boot[] {
   const starts = guestStarts(events);
   const reports = events.filter((event) => isEvent(event, "guest-io"));
+  const writeBacks = eventsNamed(events, "written-back");
   const boots = starts.map((start, index) => {
     const end = starts[index + 1]?.at ?? Number.POSITIVE_INFINITY;
-    const isDuring = (at: Micros): boolean => at > start.at && at < end;
+    // The run's own write-back is no flush of the program.
+    const { at: from } = writeBacks.findLast(({ at }) => at > start.at && at < end) ?? start;
+    const isDuring = (at: Micros): boolean => at > from && at < end;
     const periods = reports
       .filter(({ source, at }) => source === start.source && isDuring(at))
       .map(({ at, spanUs, bytes }) => ({ from: at - spanUs, to: at, bytes }));

@@ -4,8 +4,9 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
+import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { grouped } from "../wording.ts";
+import { counted, grouped } from "../wording.ts";
 
 /** Empty unless writes were lost, and the record has the guest's volumes. */
 export function describeUnflushed(
@@ -42,5 +43,26 @@ export function describeUnflushed(
     ` The files outside the volumes of ${layers} had none. ${unflushed[0]?.volume.advice}.`;
   return [
     `No volume was seen without a flush while the lost writes were acknowledged.${ofLayers} A member may also flush on a timer, or keep data in memory.`,
+  ];
+}
+
+/** No read may cover these files, so they are named whatever the verdict. */
+export function describeLostFiles(events: readonly RunEvent[]): readonly string[] {
+  const losses = eventsNamed(events, "files-lost");
+  const warnings = [...new Set(losses.map(({ volume }) => volume))].map((name) => {
+    const own = losses.filter(({ volume }) => volume === name);
+    const { members = [], example = "" } = own[0] ?? {};
+    const files = counted(
+      own.reduce((sum, { count = 0 }) => sum + count, 0),
+      "file",
+    );
+    return escapeControls(
+      `The failover lost or emptied at least ${files} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
+    );
+  });
+  if (eventsNamed(events, "written-back").every(({ isDone }) => isDone === true)) return warnings;
+  return [
+    ...warnings,
+    "The guest's start-up writes could not be written back before a fault, so they were at risk too.",
   ];
 }

@@ -1,8 +1,8 @@
 /**
  * Takes the harness's own pauses out of the downtime measurement. `audit()` holds the clients'
  * input while it compares the disks, so the probe shows nothing about the service in that time.
+ * A write-back between two faults holds up the guest's own flushes.
  */
-import { eventsNamed } from "../../record/events.ts";
 import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
@@ -13,10 +13,9 @@ export interface Pause extends Gap {
 }
 
 export function pausesIn(events: readonly RunEvent[]): readonly Gap[] {
-  return eventsNamed(events, "audit-pause").map(({ fromAtUs, at }) => ({
-    from: Number(fromAtUs),
-    to: at,
-  }));
+  const isPause = (event: RunEvent): boolean =>
+    event.what === "audit-pause" || (event.what === "written-back" && "fromAtUs" in event);
+  return events.filter(isPause).map((event) => ({ from: Number(event["fromAtUs"]), to: event.at }));
 }
 
 /**

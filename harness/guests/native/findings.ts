@@ -14,7 +14,7 @@ import { checkGuestStart } from "../../check/native/guest-start.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
 import { checkMembers } from "../../check/native/members.ts";
 import { checkMirror } from "../../check/native/mirror.ts";
-import { describeUnflushed } from "../../check/native/unflushed.ts";
+import { describeLostFiles, describeUnflushed } from "../../check/native/unflushed.ts";
 import { allOperationsOf } from "../../check/operations.ts";
 import { baselineOf } from "../../check/recovery/site-probes.ts";
 import { describeUnreachedGuest } from "../../check/unreached-guest.ts";
@@ -44,7 +44,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
   const writes = checkWrites(record.operations);
   const mirror = checkMirror(events, writes);
-  const members = checkMembers(events);
+  const members = checkMembers(events, writes);
   const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
   const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
@@ -54,6 +54,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...exits,
       ...members.warnings,
       ...(unflushed.length > 0 ? unflushed : mirror.warnings),
+      ...describeLostFiles(events),
       ...describeDataOutside(events),
       ...describeVm(events),
       ...(guest.mount === "tcg" ? [EMULATED] : []),
@@ -66,6 +67,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...(guest.isCheckpointed === true && checkpointCost(events)),
     },
     notes: [
+      ...members.notes,
       ...describeBridges(events, operations, baselineOf(lines).from),
       ...describeWritesAtRisk(writes, events),
       ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),
@@ -81,10 +83,14 @@ function describeWritesAtRisk(
 ): readonly string[] {
   if (describeUnreachedGuest(events) !== null) return [];
   const [, ...reboots] = guestStarts(events);
-  const bootedAt = reboots.at(-1)?.at;
   const checked = writes.filter(isChecked);
-  if (bootedAt === undefined || checked.length === 0) return [];
-  const before = checked.filter(({ ackedAt }) => ackedAt < bootedAt).length;
+  if (reboots.length === 0 || checked.length === 0) return [];
+  // Nor does a write that the run's own write-back has made safe.
+  const writeBacks = eventsNamed(events, "written-back");
+  const before = checked.filter(({ ackedAt }) => {
+    const rebootAt = reboots.find(({ at }) => at > ackedAt)?.at;
+    return rebootAt !== undefined && !writeBacks.some(({ at }) => at > ackedAt && at < rebootAt);
+  }).length;
   return [`Of the writes that were read back, ${grouped(before)} had to survive a reboot.`];
 }
 

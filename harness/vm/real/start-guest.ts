@@ -21,6 +21,7 @@ import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
 import type { FieldsOf } from "../../record/events.ts";
 import type { ClusterSpec, Rig } from "../../rig/rig.ts";
 import { installedVersion } from "../../servers/adapter/programs.ts";
+import { guestCacheOf } from "./guest-cache.ts";
 import { withLinkLoops } from "./guest-route.ts";
 import { withCleanStop, withLayers } from "./isolated-guest.ts";
 import type { Nodes } from "./nodes.ts";
@@ -98,8 +99,9 @@ export async function startWithGuest<Whole extends Rig>(
   }
   // A VM image's file systems belong to its own operating system, so they get no fsck.
   if (isImage) return withPowerOn(started);
+  const guestCache = guestCacheOf(rig, started.nodes, guest.volumes ?? []);
   return withFsck(
-    { ...started, rig },
+    { ...started, rig: isCheckpointed(spec) ? rig : { ...rig, guestCache } },
     withSystemFolders(env["PATH"]),
     mount === "fuse2fs",
     guest.volumes,

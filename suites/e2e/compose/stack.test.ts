@@ -25,7 +25,11 @@ await t.test("a stack survives the loss of its site", { ...options }, async (t) 
   t.comment(out);
   t.equal(status, 0, "exit status", { err });
   const verdict = latestVerdict(cwd);
-  t.match(checksOf(verdict), { durability: /^pass/, members: /^pass: none of 6/ }, "the checks");
+  t.match(
+    checksOf(verdict),
+    { durability: /^pass/, members: /^pass: all 6 members are up/ },
+    "the checks",
+  );
   t.match(flat(out), /came from site b/, "the clients' site");
   t.ok(/recovery [\d,.]+ ms \(db [\d,.]+ ms, then front /.test(flat(out)), "the members' stages", {
     recovery: JSON.stringify(verdict.recovery),

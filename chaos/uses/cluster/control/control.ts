@@ -55,6 +55,10 @@ export interface MemberStatus {
     | "left-down"
     | "completed"
     | "exited";
+  /** It runs, is healthy if it has a health check, and has stopped restarting. Or it has completed. */
+  readonly isUp: boolean;
+  /** How often it has exited in this boot. Absent if never. */
+  readonly exits?: number;
   /** Present while it is restarting, and once it has exited. */
   readonly exitStatus?: number;
   /** This boot has dropped its writable layer, because its image or settings had changed. */

@@ -72,6 +72,7 @@ const request = variants<ControlRequest>({
   flip: { id: count, at: count, vm },
   "pause-machine": { id: count, vm },
   "flush-guest": { id: count, vm },
+  "list-guest-files": { id: count, vm },
   "power-on-guest": { id: count, vm },
   "resume-machine": { id: count, vm },
   "crash-machine": { id: count, vm },
@@ -145,6 +146,10 @@ function handle(
     case "flush-guest":
       if (machine?.flush === undefined) break;
       machine.flush(() => answer({}));
+      return;
+    case "list-guest-files":
+      if (machine?.listFiles === undefined) break;
+      machine.listFiles((files) => answer({ files }));
       return;
     case "power-on-guest":
       answer({ wasOff: machine?.powerOn?.() });

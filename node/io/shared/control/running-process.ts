@@ -39,7 +39,9 @@ export interface RunningRole {
   /** Fault injection targets. Only hosts have them. */
   machine?(
     vm?: string,
-  ): Pick<MachineClient, "flip" | "crash" | "pause" | "resume" | "flush" | "powerOn"> | undefined;
+  ):
+    | Pick<MachineClient, "flip" | "crash" | "pause" | "resume" | "flush" | "listFiles" | "powerOn">
+    | undefined;
   readonly hardware?: HostHardware;
   /** Emits any unreported events just before the process exits. */
   beforeExit?(): void;

@@ -1,13 +1,17 @@
-/** What results and `status` say about the members of a compose guest. */
+/** What results say about the stages and the volumes of a compose guest. */
+import { join } from "node:path";
 import t from "tap";
-import { memberAlerts, memberFacts, withMembers } from "../../../../chaos/uses/cluster/members.ts";
 import type { AcknowledgedWrite } from "../../../../harness/check/durability/read-back.ts";
-import { checkMembers } from "../../../../harness/check/native/members.ts";
-import { describeUnflushed } from "../../../../harness/check/native/unflushed.ts";
+import {
+  describeLostFiles,
+  describeUnflushed,
+} from "../../../../harness/check/native/unflushed.ts";
+import type { GuestVolume } from "../../../../harness/check/native/volume-blocks.ts";
 import { memberStagesOf } from "../../../../harness/check/recovery/member-stages.ts";
 import { NO_STAGES } from "../../../../harness/check/recovery/stages.ts";
-import { RECOVERY_SOURCE } from "../../../../harness/record/dr.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
+import { lostFilesOf } from "../../../../harness/vm/real/guest-cache.ts";
+import { parseFiles } from "../../../../node/block/page-cache.ts";
 import { stagesOf } from "../../../../reports/model/stages.ts";
 
 const event = (ms: number, what: string, fields = {}) =>
@@ -23,7 +27,6 @@ const BOOT = [
   change(1_000, "app", "listening"),
   event(1_000, "vm", { state: "announced", boot: "first" }),
 ];
-const EXIT = change(2_000, "app", "exited", { status: 7 });
 
 await t.test("the stages name the members that a takeover waited for", async (t) => {
   const stages = { ...NO_STAGES, recoverMs: 900, ...memberStagesOf(BOOT, 100_000, 1_000_000) };
@@ -34,51 +37,6 @@ await t.test("the stages name the members that a takeover waited for", async (t)
     shown.map(({ text }) => text),
     ["application recovery 900 ms (db 600 ms, then app 300 ms)"],
   );
-});
-
-await t.test("a member that stays down fails a run, and one that restarts is named", async (t) => {
-  t.match(checkMembers(BOOT), { checks: [{ verdict: "pass" }], warnings: { length: 0 } });
-  t.match(checkMembers([...BOOT, EXIT]).checks, [
-    { verdict: "fail", why: "app exited with status 7" },
-  ]);
-  t.match(checkMembers([...BOOT, change(2_000, "app", "restarting", { status: 7 })]), {
-    checks: [{ verdict: "pass" }],
-    warnings: [/app exited/],
-  });
-});
-
-await t.test(
-  "an exit with 0 after the start is named, unless a failover only skipped a job",
-  async (t) => {
-    const late = change(2_000, "mailer", "completed");
-    t.match(checkMembers([...BOOT, late]).warnings, [/^mailer exited with status 0/]);
-    t.same(checkMembers([change(50, "mailer", "completed"), ...BOOT, late]).warnings, []);
-  },
-);
-
-await t.test("status lists the members of the active host", async (t) => {
-  const statusAfter = (events: readonly RunEvent[], active: string | null = "a") => ({
-    vms: [
-      withMembers(
-        {
-          vm: "vm1",
-          level: 2,
-          active,
-          redundant: true,
-          resyncPercent: null,
-          clients: [],
-          hosts: [],
-        },
-        { events: () => events },
-      ),
-    ],
-  });
-  t.match(memberFacts(statusAfter(BOOT)), [
-    { value: "2 of 2 up", detail: "db healthy, app running" },
-  ]);
-  t.match(memberFacts(statusAfter(BOOT, null)), [{ value: "0 of 2 up" }]);
-  t.same(memberAlerts(statusAfter(BOOT)), []);
-  t.match(memberAlerts(statusAfter([...BOOT, EXIT])), [{ details: ["app exited (status 7)"] }]);
 });
 
 await t.test("a loss names only the volumes that were seen without a flush", async (t) => {
@@ -106,11 +64,34 @@ await t.test("a loss names only the volumes that were seen without a flush", asy
   t.same(describeUnflushed(events, [write(400, "kept")]), []);
 });
 
-await t.test("status follows the members to the recovery site", async (t) => {
-  const events = [...BOOT, change(9_000, "db", "healthy", { source: RECOVERY_SOURCE })];
-  const vm = { active: null } as Parameters<typeof withMembers>[0];
-  const rig = { events: () => events };
-  const active = { site: "recovery", host: "dr" } as const;
-  t.same(withMembers(vm, rig, { active }).members, [{ name: "db", state: "healthy" }]);
-  t.same(withMembers(vm, rig, { active: null }).members, [{ name: "db", state: "stopped" }]);
+await t.test("files that a reboot took are counted for each volume", async (t) => {
+  const listing = [
+    ...["changed 11 ./volumes/files/a b", "changed 12 ./volumes/files/synced"],
+    ...["changed 13 ./volumes/data/temp", "changed 14 ./volumes/data/replayed"],
+    ...["changed 15 ./volumes/files/c", "changed 16 ./layers/app/files/tmp/cache", "open 13"],
+    ...["files/a b", "data/temp", "data/replayed", "files/c", "../layers/app/files/tmp/cache"]
+      .map((name) => join("volumes", name))
+      .flatMap((path) => [
+        `File size of ./${path} is 5 (1 block of 4096 bytes)`,
+        "   0:        0..       0:          0..         0:      0:             last,unknown_loc,delalloc,eof",
+      ]),
+    "File size of ./volumes/files/synced is 5 (1 block of 4096 bytes)",
+    "   0:        0..       0:       8705..      8705:      1:             last,eof",
+  ];
+  const volume = (name: string, path: string, more = {}) =>
+    ({ name, path, members: ["app"], advice: "", isOfServer: false, ...more }) as GuestVolume;
+  const lost = lostFilesOf(
+    parseFiles(listing) ?? [],
+    [{ path: "volumes/data/replayed", isAtRisk: false }],
+    [
+      volume("files", "/data/volumes/files"),
+      volume("data", "/data/volumes/data"),
+      volume("app", "/data/layers/app/files", { isLayer: true }),
+    ],
+  );
+  t.same(lost, [{ volume: "files", members: ["app"], count: 2, example: "a b" }]);
+  const twice = [1, 2].map((ms) => event(ms, "files-lost", lost[0]));
+  t.match(describeLostFiles(twice), [/at least 4 files .* volume files of app, .*add a read/]);
+  t.same(describeLostFiles([event(1, "written-back", { isDone: true })]), []);
+  t.match(describeLostFiles([event(1, "written-back", { isDone: false })]), [/could not be/]);
 });

@@ -1,0 +1,120 @@
+/**
+ * Makes each fault meet a native guest that has been up for a while, and waits for all of it
+ * afterwards. A real machine has long since written back what its programs wrote while they
+ * started, so only the writes under load may be at risk.
+ */
+import { guestStarts } from "../../../harness/check/native/guest-starts.ts";
+import {
+  awaitsHealth,
+  isRunning,
+  isUp,
+  type Member,
+  STARTED_AFTER_US,
+  staysDown,
+} from "../../../harness/check/native/member-states.ts";
+import { MemberWatch } from "../../../harness/check/native/members.ts";
+import { eventFold } from "../../../harness/record/event-fold.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { Rig, Workload } from "../../../harness/rig/rig.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { isServed } from "./converge.ts";
+import type { Injections } from "./injections.ts";
+import { lastLinesOf } from "./member-logs.ts";
+import { patienceUs } from "./spans.ts";
+
+export interface GuestRun {
+  readonly rig: Rig;
+  readonly plan: Pick<Plan, "deadlineMs" | "isDeadlineGiven" | "topology">;
+  readonly injections: Pick<Injections, "waitFor">;
+  readonly onProgress: (line: string, isLongWait?: boolean) => void;
+}
+
+const watchOf = eventFold(
+  () => new MemberWatch(),
+  (watch, event) => watch.take(event),
+);
+
+/**
+ * Waits until each member of a compose guest is up, or can no longer be so by the deadline. Does
+ * nothing unless the guest serves. Then looks for the files that a reboot has lost.
+ */
+export async function awaitMembers(run: GuestRun): Promise<void> {
+  const { rig } = run;
+  if (watchOf(rig).states.latest.length === 0 || !isServed(rig)) return;
+  const deadline = lastChangeAt(rig) + patienceUs(run.plan);
+  const missing = (): readonly Member[] =>
+    watchOf(rig).expected.filter((member) => !isUp(member, rig.now()));
+  const pending = (): readonly string[] =>
+    missing().flatMap((member) => (mayComeUp(member, rig, deadline) ? member.name : []));
+  const isOver = (): boolean => (isServed(rig) ? pending().length === 0 : rig.now() >= deadline);
+  if (!isOver())
+    run.onProgress(`waiting until these members are up: ${pending().join(", ")}`, true);
+  await run.injections.waitFor(isOver, Math.max(deadline, rig.now()) + STARTED_AFTER_US);
+  if (!isServed(rig)) return;
+  const { source, states } = watchOf(rig);
+  const isAlone = states.on(source).length === 1;
+  const logs = missing()
+    .filter(({ startedAt }) => startedAt !== undefined)
+    .map(({ name }) => ({ member: name, lines: lastLinesOf(rig, source, isAlone ? null : name) }));
+  rig.report("members-awaited", { isOverdue: missing().length > 0, logs });
+  if (hasBootedSinceWriteBack(rig)) await rig.guestCache?.reportLostFiles();
+}
+
+/** The deadline applies to a member's last start. It may need longer to show that it keeps running. */
+function mayComeUp(member: Member, rig: Rig, deadline: Micros): boolean {
+  if (staysDown(member)) return false;
+  // A first boot has already allowed for all the retries of a health check.
+  if (member.state === "unhealthy" && !watchOf(rig).hasFault) return false;
+  if (rig.now() < deadline) return true;
+  return isRunning(member) && !awaitsHealth(member) && (member.startedAt ?? 0) <= deadline;
+}
+
+/** The last fault, heal or command, or else the guest's first start. */
+function lastChangeAt(rig: Rig): Micros {
+  const events = rig.events();
+  const change = events.findLast(({ what }) => what === "fault" || what === "operator");
+  return (change ?? guestStarts(events)[0])?.at ?? 0;
+}
+
+function hasBootedSinceWriteBack(rig: Rig): boolean {
+  const events = rig.events();
+  const writtenAt = eventsNamed(events, "written-back").at(-1)?.at ?? 0;
+  return eventsNamed(events, "guest-mounted").some(({ at }) => at > writtenAt);
+}
+
+/** Writes back all that the guest has not synced. */
+export async function writeBack({ rig, plan }: GuestRun): Promise<void> {
+  if (rig.guestCache === undefined || !isServed(rig)) return;
+  const pause = watchOf(rig).hasFault ? { fromAtUs: rig.now() } : {};
+  const isDone = await rig.guestCache.writeBack(patienceUs(plan) / 1_000);
+  rig.report("written-back", { isDone, ...pause });
+}
+
+/**
+ * Prepares a further fault. After a reboot it also waits for a reply, since a server may still be
+ * starting behind its open port. It then writes back, and gives the load time to write again.
+ */
+export async function settleGuest(
+  run: GuestRun,
+  workload: Workload,
+  loadMs: number,
+): Promise<void> {
+  const { rig, plan, injections } = run;
+  await awaitMembers(run);
+  if (rig.guestCache === undefined || !hasBootedSinceWriteBack(rig)) return;
+  const untilReply = async (): Promise<void> => {
+    const from = rig.now();
+    const hasReplied = (): boolean => {
+      const status = workload.probeStatus?.() ?? null;
+      return status === null || (status.servedSince !== null && status.settledTo >= from);
+    };
+    await injections.waitFor(hasReplied, from + patienceUs(plan));
+  };
+  await untilReply();
+  await writeBack(run);
+  if (loadMs === 0) return;
+  const loadedAt = rig.now() + 1_000 * loadMs;
+  await untilReply();
+  await injections.waitFor(() => false, loadedAt);
+}

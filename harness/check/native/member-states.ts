@@ -1,0 +1,126 @@
+/**
+ * Follows the members of a compose guest through the events, and decides whether each is up. A
+ * run's waits, the check `members`, `status` and the console all ask here.
+ */
+import { type EventOf, isEvent } from "../../record/events.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
+import { counted } from "../wording.ts";
+
+/** Docker's rule: a container that has run for this long has started, and its back-off resets. */
+export const STARTED_AFTER_US = 10_000_000;
+
+type Change = EventOf<"guest-member">;
+
+/** A member in one boot. */
+export interface Member {
+  readonly name: string;
+  readonly state: Exclude<Change["state"], "recreated" | "listening">;
+  readonly since: Micros;
+  /** Absent until it starts. */
+  readonly startedAt?: Micros;
+  readonly exits: number;
+  /** Of its last exit. */
+  readonly status?: number | undefined;
+  /** The member that keeps it `left-down`. */
+  readonly dependency?: string | undefined;
+  /** Absent in records up to 0.10.0. */
+  readonly hasCheck?: boolean | undefined;
+  /** The requests go through it. */
+  readonly isServing?: boolean | undefined;
+  readonly isListening?: boolean;
+  /** In this boot or an earlier one. A first boot may end before a check's first turn. */
+  readonly wasHealthy: boolean;
+  readonly isRecreated?: boolean;
+}
+
+/** Stands for both hosts at Level 3, where the members keep their state through a takeover. */
+const IN_VM = "vm";
+
+export class MemberStates {
+  readonly #bySource = new Map<string, Map<string, Member>>();
+  readonly #everHealthy = new Set<string>();
+  #isInVm = false;
+
+  /** Those of the last boot on the host that has this event source. */
+  on(source: string): readonly Member[] {
+    return [...(this.#bySource.get(this.#keyOf(source))?.values() ?? [])];
+  }
+
+  /** Those of the last boot on any host. */
+  get latest(): readonly Member[] {
+    return this.on([...this.#bySource.keys()].at(-1) ?? "");
+  }
+
+  take(event: RunEvent): this {
+    if (isEvent(event, "guest")) this.#isInVm = event.isCheckpointed === true;
+    if (event.what === "guest-mounted" && !this.#isInVm) this.#bySource.delete(event.source);
+    if (!isEvent(event, "guest-member")) return this;
+    const key = this.#keyOf(event.source);
+    const members = this.#bySource.get(key) ?? new Map<string, Member>();
+    if (event.state === "healthy") this.#everHealthy.add(event.member);
+    const wasHealthy = this.#everHealthy.has(event.member);
+    members.set(event.member, { ...changed(members.get(event.member), event), wasHealthy });
+    this.#bySource.set(key, members);
+    return this;
+  }
+
+  #keyOf(source: string): string {
+    return this.#isInVm ? IN_VM : source;
+  }
+}
+
+function changed(before: Member | undefined, change: Change): Omit<Member, "wasHealthy"> {
+  const { member: name, state, at, hasCheck, isServing, status, dependency } = change;
+  const waiting = { name, state: "waiting", since: at, exits: 0, hasCheck, isServing } as const;
+  // At Level 3, the native set-up drops a layer, and the VM's boot follows.
+  if (state === "waiting") return { ...waiting, isRecreated: before?.isRecreated === true };
+  const member: Omit<Member, "wasHealthy"> = before ?? waiting;
+  if (state === "recreated") return { ...member, isRecreated: true };
+  if (state === "listening") return { ...member, isListening: true };
+  const next = { ...member, state, since: at, dependency };
+  if (state === "started") return { ...next, startedAt: at, isListening: false };
+  if (state === "restarting" || state === "exited")
+    return { ...next, status, exits: member.exits + 1 };
+  return next;
+}
+
+export function isRunning({ state }: Member): boolean {
+  return state === "started" || state === "healthy";
+}
+
+/** Nothing starts it again before the next boot. */
+export function staysDown({ state }: Member): boolean {
+  return state === "exited" || state === "left-down";
+}
+
+/**
+ * A member is up once it runs, has passed its health check, and has stopped restarting. Docker's
+ * rule decides the last, unless the requests go through the member and show it themselves.
+ */
+export function isUp(member: Member, now: Micros): boolean {
+  if (member.state === "completed") return true;
+  if (!isRunning(member) || awaitsHealth(member)) return false;
+  const isReady = member.state === "healthy" || member.isListening === true;
+  if (member.isServing === true && member.exits === 0 && isReady) return true;
+  return now - (member.startedAt ?? now) >= STARTED_AFTER_US;
+}
+
+export function awaitsHealth({ state, hasCheck, wasHealthy }: Member): boolean {
+  return state === "started" && hasCheck === true && wasHealthy;
+}
+
+/** Why a member is not up. */
+export function describeMember(member: Member): string {
+  const { name, state, status, exits, dependency } = member;
+  const exit = `${name} exited with status ${status}`;
+  if (state === "exited") return `${exit}. No restart policy started it again`;
+  if (state === "left-down" && dependency !== undefined)
+    return `${name} was not started, since it depends on ${dependency}`;
+  if (state === "left-down") return `${name} was not started, since it has no restart policy`;
+  if (state === "waiting") return `${name} was still waiting for the services that it depends on`;
+  if (state === "unhealthy") return `${name} failed its health check`;
+  if (exits > 1)
+    return `${name} kept restarting: ${counted(exits, "exit")}, the last with status ${status}`;
+  if (awaitsHealth(member)) return `${name} ran, but did not become healthy`;
+  return exits === 1 ? `${exit}, and was restarting` : `${name} had only just started`;
+}
