@@ -3,40 +3,22 @@
  * the built-in ones (fault.ts). The user's code is validated and given a time limit. It may be
  * composed of built-in faults, which are called its parts.
  */
+
 import * as v from "valibot";
-import {
-  type CustomFault,
-  type CustomInjection,
-  type FaultScope,
-  IMPAIRMENTS,
-} from "../../harness/rig/custom-fault.ts";
+import type { CustomFault, CustomInjection, FaultScope } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
-import { problemsOf, wordSchema } from "../../harness/support/user-module.ts";
+import { problemsOf } from "../../harness/support/user-module.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { impairedByCustom } from "./custom-step.ts";
 import { type ActiveFault, type FaultContext, type Proof, shareOf, span } from "./fault.ts";
 import { type AnyFault, FAULTS, type FaultSpec, faultOf, inject } from "./registry.ts";
-import { type Places, targetSchema } from "./target.ts";
+import { targetSchema } from "./target.ts";
 
 const HINT = "See docs/guides/extending.md.";
 /** A call that never returns would keep the cluster from being stopped. */
 const CALL_WITHIN_MS = 60_000;
-
-/**
- * The fields that every user's fault has in a plan. `impairs` says what need not work during the
- * fault. It is stored so that a run can be checked again without the fault's code.
- */
-export const customStepEntries = {
-  fault: wordSchema,
-  on: targetSchema,
-  impairs: v.picklist(IMPAIRMENTS),
-};
-
-export function impairedByCustom(step: object, { topology }: Places): readonly string[] {
-  if (!v.is(v.object(customStepEntries), step) || step.impairs === "nothing") return [];
-  return step.impairs === "target" ? [step.on] : topology.hosts;
-}
 
 /**
  * The built-in faults, those of the system, and those of a suite.

@@ -14,7 +14,8 @@ import type { Address } from "../../harness/rig/connection.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { CLUSTER_HOST } from "../../harness/workload/clients/http.ts";
 import { originsOf, traitsOf } from "../../harness/workload/traits.ts";
-import { flagToLeave, sitesTakenBy } from "./lost-sites.ts";
+import { sitesTakenBy } from "./lost-sites.ts";
+import { flagToLeave } from "./sites.ts";
 
 interface Planned {
   readonly topology: ClusterSpec;

@@ -20,18 +20,9 @@ export function sitesTakenBy<Step extends object>(
 }
 
 /** The site that a step takes away when it hits this host, if any. */
-export function siteTakenBy(
-  step: object,
-  host: string | undefined,
-  spec: ClusterSpec,
-): SiteName | null {
+function siteTakenBy(step: object, host: string | undefined, spec: ClusterSpec): SiteName | null {
   if (!("fault" in step) || host === undefined) return null;
   const topology = { ...systemOf(spec).topology(spec), quorumSite: spec.quorumSite };
   const places = { topology, resolve: () => host };
   return faultOf(String(step.fault))?.strands?.({ ...step, on: host }, places) ?? null;
-}
-
-/** The flag that moves a protected service's application away from this site. */
-export function flagToLeave(site: SiteName): string {
-  return site === "a" ? "--site b=all" : "--site a=all in place of --site b";
 }

@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../harness/record/fibre.ts";
-import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
+import type { ClusterSpec, Geography, SiteName } from "../../harness/rig/rig.ts";
 import { assumedDistance, timingOf } from "../../harness/rig/sites.ts";
 import { duration, type Quantity, quantity } from "../../harness/support/input/quantities.ts";
 import { shortestLease, shortestSilence } from "../../node/core/timing.ts";
@@ -136,4 +136,9 @@ export function refusalOf(sites: Geography): string | null {
     return `a ${timing.lease}ms lease cannot be renewed over a round trip of ${rtt}ms: raise assumedRtt or failureTimeout`;
   }
   return null;
+}
+
+/** The flag that moves a protected service's application away from this site. */
+export function flagToLeave(site: SiteName): string {
+  return site === "a" ? "--site b=all" : "--site a=all in place of --site b";
 }

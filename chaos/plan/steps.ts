@@ -11,7 +11,7 @@ import {
   valueOrMapping,
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
-import { customStepEntries } from "../faults/custom.ts";
+import { customStepEntries } from "../faults/custom-step.ts";
 import { optionalSpan, span } from "../faults/fault.ts";
 import {
   type AnyFault,
@@ -244,6 +244,11 @@ export function isFaultStep(step: PlanStep): step is PlanFault {
 /** The step's name in records: its fault or operator command. */
 export function nameOfStep(step: PlanStep): string {
   return isFaultStep(step) ? step.fault : step.operator;
+}
+
+/** The system must reach this state, so a timeout is its failure and not the plan's. */
+export function isRequired({ after }: NonNullable<PlanStep["when"]>): boolean {
+  return ["service", "redundant", "recovered", "duplex", "pre-elected"].includes(after);
 }
 
 const hasField = (input: unknown, field: string): input is object =>

@@ -23,15 +23,13 @@ import {
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { rateOf } from "../plan/rate.ts";
+import { identityOf } from "./identity.ts";
 import { Interrupted } from "./interruptible-rig.ts";
+import { checkersOf, evidenceOfRun, judgeRun, setupOf } from "./judge-run.ts";
 import type { RunRecord } from "./run-record.ts";
-import { runCustomCheckers } from "./verdict/custom-checks.ts";
-import { evidenceOf } from "./verdict/evidence.ts";
+import { runCustomCheckers, runWorkloadCheckers } from "./user-checkers.ts";
 import { fellBehind } from "./verdict/fell-behind.ts";
-import { judge } from "./verdict/judge.ts";
-import { identityOf } from "./verdict/system.ts";
 import { judgeUnfinished, type UnfinishedEnd } from "./verdict/unfinished.ts";
-import { runWorkloadCheckers } from "./verdict/workload.ts";
 
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
 const SPACE_LEFT_MIN = 256 * 1024;
@@ -68,7 +66,8 @@ export function conclude(run: EndedRun): VerdictDocument {
   if (stuck !== null)
     record.add({ at: rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
   const unfinished = (end: UnfinishedEnd, why?: unknown): VerdictDocument => {
-    const judged = judgeUnfinished(plan, { lines: history.lines, events: record.events() }, end);
+    const recorded = { plan, setup: setupOf(plan), lines: history.lines, events: record.events() };
+    const judged = judgeUnfinished(recorded, checkersOf(plan), end);
     return {
       ...head,
       ...judged,
@@ -82,7 +81,7 @@ export function conclude(run: EndedRun): VerdictDocument {
     for (const result of runCustomCheckers(checkers, plan, seen)) record.add(result);
     const checked = { ...seen, events: record.events() };
     for (const result of runWorkloadCheckers(plan, checked)) record.add(result);
-    const judged = judge(evidenceOf(plan, history.lines, record.events()));
+    const judged = judgeRun(plan, { lines: history.lines, events: record.events() });
     if (judged.verdict !== "pass" && full !== null) return unfinished("broken", full);
     return { ...head, ...judged, broken: null };
   }
@@ -114,11 +113,12 @@ export async function allowForStarvation(
   const history = historyOf(rig, record);
   if (history.failure !== null) return verdict;
   const hasFallenBehind =
-    (hasFailed || isSuite) && fellBehind(evidenceOf(plan, history.lines, record.events()));
+    (hasFailed || isSuite) &&
+    fellBehind(evidenceOfRun(plan, { lines: history.lines, events: record.events() }));
   const shortage = await shortageIn(machine.stop(), plan, { hasFallenBehind, removeSystem });
   if (shortage === null) return verdict;
   record.add({ at: record.events().at(-1)?.at ?? 0, source: "harness", ...shortage });
-  return { ...verdict, ...judge(evidenceOf(plan, history.lines, record.events())) };
+  return { ...verdict, ...judgeRun(plan, { lines: history.lines, events: record.events() }) };
 }
 
 /** The event that records a lack of CPU time, if there was one. */

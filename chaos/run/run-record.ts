@@ -2,6 +2,7 @@
  * Writes a run's record: the folder with its plan, environment, events and verdict. Callers open it
  * before the run, `follow` the cluster's events, and `close` it with the verdict.
  */
+
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isNative } from "../../harness/guests/guest.ts";
@@ -13,6 +14,7 @@ import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
 import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
 import type { Plan } from "../plan/plan.ts";
+import { setupOf } from "./judge-run.ts";
 
 /** A run's folder. It is written incrementally and stays readable however the run ends. */
 export interface RunRecord {
@@ -32,7 +34,7 @@ export interface RunRecord {
 }
 
 /**
- * Makes the folder with `plan.json` and `environment.json` in it.
+ * Makes the folder with `plan.json`, `setup.json` and `environment.json` in it.
  *
  * @throws HarnessError RUN_FOLDER
  */
@@ -64,7 +66,11 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
   const facts = { schema: plan.schema, startedAt: startedAt.toISOString(), ...environment };
   const write = (name: string, document: unknown): void =>
     writeDocument(join(folder, name), document, !isSimulated(plan.bed));
-  write(RUN_FILES.plan, plan);
+  const writePlan = (current: Plan): void => {
+    write(RUN_FILES.plan, current);
+    write(RUN_FILES.setup, setupOf(current));
+  };
+  writePlan(plan);
   write(RUN_FILES.environment, facts);
   const writer = openEvents(join(folder, RUN_FILES.events));
   const copied = copyEvents(writer);
@@ -74,7 +80,7 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
     follow: (events) => copied.follow(events),
     add: (event) => copied.add(event),
     events: () => copied.events(),
-    rewritePlan: (revised) => write(RUN_FILES.plan, revised),
+    rewritePlan: writePlan,
     close(verdict, more) {
       copied.close();
       writer.close();

@@ -15,6 +15,7 @@ import type { AnyFault } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { allowForStarvation, conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
+import { isRandomOnServer } from "./judge-run.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
 import { RunSession } from "./session.ts";
 import type { Injection } from "./timeline/injections.ts";
@@ -22,7 +23,6 @@ import { Search, type SearchLimits } from "./timeline/search.ts";
 import { takeSteps } from "./timeline/timeline.ts";
 import { HANDED_OVER } from "./verdict/evidence.ts";
 import { watchGuestFailures } from "./verdict/guest-failures.ts";
-import { isRandomOnServer } from "./verdict/promises.ts";
 
 /** Starts the plan's bed, which writes `history.ndjson` and logs into the existing run folder. */
 export type StartBed = (

@@ -3,6 +3,7 @@
  * and healed. docs/internals/events.md describes each field.
  */
 
+import { RECOVERY_HOST, RECOVERY_SOURCE } from "../record/dr.ts";
 import type { Micros, RunEvent } from "../record/types.ts";
 import { HarnessError } from "../support/errors.ts";
 
@@ -28,6 +29,11 @@ export function nameOf(
   kind: "host" | "quorum" | "switch" | "shared",
 ): string | null {
   return source.startsWith(`${kind} `) ? source.slice(kind.length + 1) : null;
+}
+
+/** The host of an event's source, at either site. Null for any other process. */
+export function guestHostOf(source: string): string | null {
+  return source === RECOVERY_SOURCE ? RECOVERY_HOST : nameOf(source, "host");
 }
 
 /** A fault `stops` a host or its links outright, or `degrades` them. */

@@ -14,6 +14,7 @@ const SCENARIO_LENGTH_MAX = 200;
 /** Files of a run folder (docs/reference/record.md). Each process also has a `<process>.log`. */
 export const RUN_FILES = {
   plan: "plan.json",
+  setup: "setup.json",
   history: "history.ndjson",
   events: "events.ndjson",
   verdict: "verdict.json",

@@ -3,9 +3,10 @@
  * throughput of 1, 2, 4 and more clients that each wait for their reply, so it builds no backlog.
  * These requests come before the warm-up, and are not part of the history.
  */
+
+import { isRateLimited } from "../check/rate-limit.ts";
 import type { Micros } from "../record/types.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
-import { isRateLimited } from "./rate-limit.ts";
 
 /**
  * At half its capacity, an application clears an outage's backlog in as long as the outage took.

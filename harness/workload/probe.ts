@@ -3,6 +3,8 @@
  * timetable, regardless of earlier results. It is an open loop, because a closed one would stall
  * along with the system that it measures.
  */
+
+import { isRateLimited } from "../check/rate-limit.ts";
 import { type Micros, NOT_SENT } from "../record/types.ts";
 import type { Burst, ProbeStatus } from "../rig/client.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
@@ -13,7 +15,6 @@ import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { Crowd } from "./crowd.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
-import { isRateLimited } from "./rate-limit.ts";
 import { createSlotPool } from "./recorder.ts";
 import { SteadinessMeter } from "./steadiness.ts";
 

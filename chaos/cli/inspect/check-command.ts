@@ -13,7 +13,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Screen } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
-import type { Recheck } from "../../run/verdict/recheck.ts";
+import type { Recheck } from "../../run/recheck.ts";
 import { headline, type Row, renderRows } from "../shared/rows.ts";
 import type { Shell } from "../shared/shell.ts";
 import { checkPath, nameOf } from "./check-path.ts";

@@ -12,7 +12,7 @@ import { maxHistoryBytes } from "../../../harness/check/history/size-limit.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { readText } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Recheck } from "../../run/verdict/recheck.ts";
+import type { Recheck } from "../../run/recheck.ts";
 import type { Shell } from "../shared/shell.ts";
 
 /** Checks a history file, standard input (`-`) or the folder of a recorded run. */
@@ -36,7 +36,7 @@ export async function checkPath(
   if (options.initial !== undefined) {
     throw new UsageError(`--initial is for history files, but ${given} is a run`, "Leave it out.");
   }
-  const { recheckRun } = await import("../../run/verdict/recheck.ts");
+  const { recheckRun } = await import("../../run/recheck.ts");
   return recheckRun(path, given);
 }
 

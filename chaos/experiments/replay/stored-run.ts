@@ -16,7 +16,7 @@ import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
-import { planIn } from "../../run/verdict/recheck.ts";
+import { planIn } from "../../run/recheck.ts";
 import { reasonOf } from "./reason.ts";
 
 export interface StoredRun {

@@ -4,15 +4,15 @@
  * recovered. The failed run's history shows when the damage was done, and the rounds around that
  * instant usually reproduce it.
  */
+
 import { join } from "node:path";
 import { type Incident, leadingIncident } from "../../../harness/check/causes/incidents.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { readEvents, readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { evidenceOfRun, isRandomOnServer } from "../../run/judge-run.ts";
 import { incidentsOf } from "../../run/verdict/causes.ts";
-import { evidenceOf } from "../../run/verdict/evidence.ts";
-import { isRandomOnServer } from "../../run/verdict/promises.ts";
 import { keepSteps } from "./simpler.ts";
 
 /** A plan with no more steps is shrunk as it is. */
@@ -26,7 +26,8 @@ const LOAD_MS = 30_000;
 export function suspectsOf(plan: Plan, folder: string, checks: readonly string[]): readonly Plan[] {
   if (!isRandomOnServer(plan) || plan.steps.length <= FEW_STEPS) return [];
   const { lines } = readHistory(join(folder, RUN_FILES.history));
-  const evidence = evidenceOf(plan, lines, readEvents(join(folder, RUN_FILES.events)).lines);
+  const events = readEvents(join(folder, RUN_FILES.events)).lines;
+  const evidence = evidenceOfRun(plan, { lines, events });
   const seen = { ...evidence, operations: operationsOf(lines) };
   const incident = leadingIncident(checks.flatMap((check) => incidentsOf(check, seen)));
   // An incident locates a failure in the history. Without one, assume the last round.

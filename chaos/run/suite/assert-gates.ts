@@ -10,8 +10,8 @@ import {
 } from "../../../harness/record/types.ts";
 import { messageOf } from "../../../harness/support/errors.ts";
 import { gatesSchema } from "../../plan/expectations-schema.ts";
+import { gatesInRecord } from "../recheck.ts";
 import { evaluateGates } from "../verdict/gates.ts";
-import { gatesInRecord } from "../verdict/recheck.ts";
 import { storeGates } from "./store-gates.ts";
 
 /** Gates whose limits may have a unit, such as `"2s"` or `"99%"`. A bare time is in milliseconds. */

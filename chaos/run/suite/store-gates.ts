@@ -6,7 +6,7 @@ import { GATE_NAMES, type Gates } from "../../../harness/record/types.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { limitFor } from "../../plan/expectations-schema.ts";
-import { planIn, recheckRun } from "../verdict/recheck.ts";
+import { planIn, recheckRun } from "../recheck.ts";
 
 /**
  * The gates go into the plan, from which `faultline check` comes to the same verdict. Of two limits

@@ -7,11 +7,11 @@
  */
 
 import { hasQueueChanged } from "../../../harness/check/queueing.ts";
+import { RATE_LIMIT_ADVICE } from "../../../harness/check/rate-limit.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
 import { FAILED_SHARE_MAX } from "../../../harness/workload/steadiness.ts";
 import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";

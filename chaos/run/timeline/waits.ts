@@ -109,11 +109,6 @@ function whenHealed(fault: Injection | undefined, rig: Rig): () => boolean {
   };
 }
 
-/** The system must reach this state, so a timeout is its failure and not the plan's. */
-export function isRequired({ after }: When): boolean {
-  return ["service", "redundant", "recovered", "duplex", "pre-elected"].includes(after);
-}
-
 /**
  * True once a file in a node's folder has been renamed or removed, as at the end of a snapshot or a
  * compaction. No call may block, because the disk may be stalled.

@@ -1,15 +1,15 @@
 /** What a verdict says about the application around a protected compose service. */
+
 import { crashesIn } from "../../../harness/check/quotes.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
-import { flagToLeave, siteTakenBy } from "../../plan/lost-sites.ts";
-import { nameOfStep } from "../../plan/steps.ts";
+import { flagToLeave } from "../../plan/sites.ts";
 import type { Evidence } from "./evidence.ts";
 
 type System = NonNullable<VerdictDocument["system"]>;
 
 /** Adds nothing for any other guest. */
-export function withApplication(system: System, { plan, events, injected }: Evidence): System {
+export function withApplication(system: System, { events, injected }: Evidence): System {
   const [application] = eventsNamed(events, "application");
   if (application === undefined) return system;
   const { services = [], site = null } = application;
@@ -22,13 +22,11 @@ export function withApplication(system: System, { plan, events, injected }: Evid
   const subject =
     services.length === 0 ? "The requests came from" : `The application (${names}) ran at`;
   const lost = injected
-    // A target reads like "a" or "a (alink, mgmt)".
-    .filter(({ step, target }) => siteTakenBy(step, target.split(" (")[0], plan.topology) === site)
-    .map(({ step }) => nameOfStep(step))
+    .filter(({ takenSite }) => takenSite === site)
     .slice(0, 1)
     .map(
-      (fault) =>
-        `${fault} took away site ${site}, the application's own, so its downtime lasts as long as that fault. To measure the other site, add ${flagToLeave(site)}.`,
+      ({ name }) =>
+        `${name} took away site ${site}, the application's own, so its downtime lasts as long as that fault. To measure the other site, add ${flagToLeave(site)}.`,
     );
   const crashes = crashesIn(events).filter(({ service }) => services.includes(service));
   return {

@@ -9,7 +9,6 @@ import { staleReadsIn } from "../../../harness/check/causes/stale-reads.ts";
 import { healedAt } from "../../../harness/check/events.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
 import { nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
@@ -17,7 +16,7 @@ import type { Evidence } from "./evidence.ts";
 type Seen = Evidence & { readonly operations: readonly Operation[] };
 
 export function withCause(check: CheckResult, seen: Seen): CheckResult {
-  if (check.verdict !== "fail" || systemOf(seen.plan.topology).servers === undefined) return check;
+  if (check.verdict !== "fail" || !seen.setup.isServer) return check;
   const cause = describeIncidents(incidentsOf(check.name, seen));
   return cause === "" ? check : { ...check, why: `${check.why}. ${cause}` };
 }

@@ -1,22 +1,18 @@
 /** Finds what disturbed a test, and when. excuses.ts decides which failures that explains. */
 
 import { faultsOf, healedAt } from "../../../harness/check/events.ts";
-import { type EmulatorTime, emulatorTimeIn } from "../../../harness/check/native/emulator-time.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
+import { type EmulatorTime, emulatorTimeIn } from "../../../harness/check/owners/emulator-time.ts";
 import { solePeriods, unbroken } from "../../../harness/check/pair/sole-periods.ts";
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/check/rate-limit.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import type { Gap } from "../../../harness/check/recovery/gaps.ts";
-import { guestAtLevel } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { concerns } from "../../../harness/record/by-vm.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
-import { timingOf } from "../../../harness/rig/sites.ts";
-import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
-import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
 import { spanOf } from "../../../reports/model/figures.ts";
-import { faultOf } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Measured } from "./misses.ts";
@@ -57,14 +53,14 @@ export function disturbancesIn(evidence: Measured): readonly Disturbance[] {
  * Without CPU time, replies come late and hosts take each other for dead. A lasting shortage is
  * measured over the whole fault phase, and stalls one by one.
  */
-export function starvationIn({ plan, lines, events }: Evidence): Disturbance | undefined {
+export function starvationIn({ setup, lines, events }: Evidence): Disturbance | undefined {
   const [starved] = eventsNamed(events, "starved");
   if (starved === undefined) return undefined;
   const why = `the machine was starved: ${starved.why}`;
   const onRunClock = (ms: number): number => (phaseStart(lines, "fault") ?? 0) + 1_000 * ms;
   const stalls = starved.stallsMs?.map(([from, to]) => ({
     from: onRunClock(from),
-    to: onRunClock(to + failoverMsOf(plan.topology)),
+    to: onRunClock(to + setup.failoverMs),
   }));
   return { excuse: "starved", why, spans: stalls ?? THROUGHOUT, explains: ["time", "outcome"] };
 }
@@ -84,11 +80,11 @@ function contentionIn({ events }: Evidence): Disturbance | undefined {
 }
 
 /** An outage of the link between the user's own sites is a fault that the plan does not have. */
-function linkOutageIn({ plan, events }: Evidence): Disturbance | undefined {
-  const { silence } = timingOf(plan.topology);
+function linkOutageIn({ plan, setup, events }: Evidence): Disturbance | undefined {
+  const silence = setup.failureTimeoutMs;
   const { verdict, why } = checkRealLinks(events, silence);
   if (verdict === "pass") return undefined;
-  const failoverUs = 1_000 * (failoverMsOf(plan.topology) + plan.topology.bootDelayMs);
+  const failoverUs = 1_000 * (setup.failoverMs + plan.topology.bootDelayMs);
   const outages = eventsNamed(events, "link-silent")
     .filter(({ forUs = 0 }) => Math.round(forUs / 1_000) >= silence)
     .map(({ fromAtUs: from = 0, forUs = 0 }) => ({ from, to: from + forUs + failoverUs }));
@@ -226,18 +222,21 @@ function endOfJob(job: string, { events, convergedAt, figures }: Measured): Micr
  * Clients at a site that is lost for good are never served again. The plan avoids that site
  * (plan/client-sites.ts), unless only the run shows which host a role names.
  */
-function strandedIn({ plan, injected, events, watchedTo }: Evidence): Disturbance | undefined {
-  const system = systemOf(plan.topology);
-  if (plan.swarm || system.vms === undefined) return undefined;
-  const topology = { ...system.topology(plan.topology), quorumSite: plan.topology.quorumSite };
+function strandedIn({
+  plan,
+  setup,
+  injected,
+  events,
+  watchedTo,
+}: Evidence): Disturbance | undefined {
+  if (plan.swarm || !setup.hostsVms) return undefined;
   const heals = eventsNamed(events, "fault").filter(
     ({ state, at }) => state === "healed" && at < (watchedTo ?? 0),
   );
-  const lostSites = injected.flatMap(({ step, target, at }) => {
-    if (!isFaultStep(step) || step.forMs !== null || !topology.hosts.includes(target)) return [];
+  const lostSites = injected.flatMap(({ step, takenSite, at }) => {
+    if (!isFaultStep(step) || step.forMs !== null) return [];
     if (heals.some((heal) => heal.fault === step.fault && heal.at > at)) return [];
-    const sites = faultOf(step.fault)?.strands?.(step, { topology, resolve: () => target }) ?? [];
-    return [sites].flat().map((site) => ({ site, at }));
+    return { site: takenSite, at };
   });
   const never = Number.POSITIVE_INFINITY;
   const from = Math.max(
@@ -258,11 +257,11 @@ function strandedIn({ plan, injected, events, watchedTo }: Evidence): Disturbanc
 /** The user's services have no emulator in production. A VM image was asked for as it is. */
 export function emulatorIn({
   plan,
+  setup,
   lines,
   events,
 }: Evidence): (Disturbance & EmulatorTime) | undefined {
-  const { isEmulated, hasApplication } = guestAtLevel(plan.topology);
-  if (isEmulated !== true || hasApplication !== true) return undefined;
+  if (!setup.isEmulated) return undefined;
   const isUnsteady = eventsNamed(events, "converged").some((event) => event.isUnsteady === true);
   return {
     ...emulatorTimeIn(lines, events, 2_000 * plan.topology.linkDelayMs),

@@ -7,33 +7,58 @@ import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/a
 import { numberField, textField } from "../../../harness/check/events.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
-import type { ProcessExit } from "../../../harness/rig/rig.ts";
+import type { ProcessExit, SiteName } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
 import type { MissedStep } from "../timeline/timeline.ts";
+import type { Setup } from "./setup.ts";
 
 /** After this event the user controls the cluster, and nothing counts for the run. */
 export const HANDED_OVER = "handed-over";
 
 const FAULT_PHASE_ENDS = ["converged", "not-converged", "not-redundant"];
 
-export interface Evidence {
+export interface Seen {
+  readonly lines: readonly HistoryLine[];
+  readonly events: readonly RunEvent[];
+}
+
+/** All that a run's folder stores for the judge. */
+export interface Recorded extends Seen {
   readonly plan: Plan;
+  readonly setup: Setup;
+}
+
+export interface TakenStep extends InjectedFault {
+  /** Its fault or operator command. */
+  readonly name: string;
+  /** The host or other part that its target names. */
+  readonly on: string;
+  /** The site that it took away from its clients. */
+  readonly takenSite: SiteName | null;
+}
+
+export interface Evidence extends Recorded {
   /** Set if this is one VM's part of a run with several. */
   readonly vm?: string;
   /** Set together with `vm`. */
   readonly eventsOfAllVms?: readonly RunEvent[];
   /** The run was interrupted or broken, so only safety checks apply. */
   readonly isUnfinished: boolean;
-  readonly lines: readonly HistoryLine[];
-  readonly events: readonly RunEvent[];
   readonly exits: readonly ProcessExit[];
-  readonly injected: readonly InjectedFault[];
+  readonly injected: readonly TakenStep[];
   /** Null: every step was taken, or none. */
   readonly missed: MissedStep | null;
   /** Null: not before the deadline. */
   readonly convergedAt: Micros | null;
+  /**
+   * The run ended without recovery from a round that the system does not promise to survive. Such
+   * a round has a step with `budget: "outside"` since the system last recovered.
+   */
+  readonly isBeyondPromises: boolean;
   /** End of the measurement. The audit pauses the hosts after it. */
   readonly watchedTo: Micros | null;
   /** At the end of the fault phase. Null: the run did not get there. */
@@ -46,12 +71,8 @@ export interface Evidence {
 }
 
 /** @throws HarnessError BAD_RECORD for an event without the fields it must have */
-export function evidenceOf(
-  plan: Plan,
-  lines: readonly HistoryLine[],
-  reported: readonly RunEvent[],
-  isUnfinished = false,
-): Evidence {
+export function evidenceOf(recorded: Recorded, isUnfinished = false): Evidence {
+  const { plan, setup, lines, events: reported } = recorded;
   const end = reported.findIndex(
     ({ source, what }) => source === "harness" && what === HANDED_OVER,
   );
@@ -59,14 +80,22 @@ export function evidenceOf(
   const own = events.filter(({ source }) => source === "harness");
   const [audit, auditAtEnd] = own.filter(({ what }) => what === AUDIT);
   const converged = own.find(({ what }) => what === "converged");
+  const injected = injectedIn(plan, own).map((one) => takenStepOf(one, setup));
+  const missed = missedIn(plan, own);
+  const roundStart = injected.findLastIndex(({ step }) => step.when?.after === "recovered");
+  const round = injected.slice(Math.max(0, roundStart));
   return {
     plan,
+    setup,
     isUnfinished,
     lines,
     events,
     exits: exitsOf(events),
-    injected: injectedIn(plan, own),
-    missed: missedIn(plan, own),
+    injected,
+    missed,
+    isBeyondPromises:
+      (missed !== null || converged === undefined) &&
+      round.some(({ step }) => "budget" in step && step.budget === "outside"),
     convergedAt: converged === undefined ? null : numberField(converged, "convergedAtUs"),
     watchedTo: own.find(({ what }) => FAULT_PHASE_ENDS.includes(what))?.at ?? null,
     audit: audit === undefined ? null : auditOf(audit),
@@ -112,6 +141,16 @@ function injectedIn(plan: Plan, events: readonly RunEvent[]): readonly InjectedF
       );
       return step === undefined ? [] : [{ step, target, at, proof: proofOf(proof) }];
     });
+}
+
+function takenStepOf(injected: InjectedFault, { topology }: Setup): TakenStep {
+  const { step, target } = injected;
+  const name = nameOfStep(step);
+  // A target reads like "a" or "a (alink, mgmt)".
+  const [on = target] = target.split(" (");
+  const strands = topology.hosts.includes(on) ? faultOf(name)?.strands : undefined;
+  const takenSite = strands?.({ ...step, on }, { topology, resolve: () => on }) ?? null;
+  return { ...injected, name, on, takenSite };
 }
 
 function proofOf(event: StoredEvent<"proof"> | undefined): Proof | null {

@@ -25,16 +25,13 @@ import type { CheckResult, Micros, VerdictDocument } from "../../../harness/reco
 import { ownCallsSchema } from "../../../harness/record/verdict-file.ts";
 import type { Impairment, VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import { traitsOf } from "../../../harness/workload/traits.ts";
-import { impairedByCustom } from "../../faults/custom.ts";
+import { impairedByCustom } from "../../faults/custom-step.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { Places } from "../../faults/target.ts";
 import { scopeOfCommand } from "../../faults/vm-target.ts";
-import { nameOfStep } from "../../plan/steps.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
 import { effectOf } from "./fault-effects.ts";
-import { isBeyondPromises } from "./promises.ts";
+import type { OwnCheckers } from "./setup.ts";
 import { accountedWrites, readOperations } from "./workload.ts";
 
 /** The part of a verdict that comes from the record. */
@@ -44,6 +41,7 @@ export type Judged = Omit<
 >;
 
 export interface Facts extends Evidence, RunFacts {
+  readonly checkers: OwnCheckers;
   readonly all: readonly AnyOperation[];
   /** The key-value operations. */
   readonly operations: readonly Operation[];
@@ -71,16 +69,16 @@ const NOT_AUDITED = {
   why: "the disks were not audited",
 } as const;
 
-export function factsOf(evidence: Evidence): Facts {
+export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
   const { plan, lines, events, audit, watchedTo } = evidence;
   const { all, problems } = readOperations(lines);
   const operations = all.filter(isKeyValue);
-  const own = systemOf(plan.topology).vms?.check?.(vmRecordOf(evidence, operations));
+  const own = checkers.vm(vmRecordOf(evidence, operations));
   const surviving = own?.surviving?.filter(isKeyValue) ?? operations;
   const writes = checkWrites(surviving);
   const durability = guardChecker(
     "durability",
-    own?.durabilityBySide ?? (() => durabilityOf(accountedWrites(plan, writes), events)),
+    own?.durabilityBySide ?? (() => durabilityOf(accountedWrites(evidence, writes), events)),
   );
   const { check, figures: timed } = guardChecker("recovery", () =>
     checkRecovery(
@@ -92,7 +90,7 @@ export function factsOf(evidence: Evidence): Facts {
         timeoutMs: plan.workload.probeTimeoutMs ?? plan.workload.spec.timeoutMs,
         // A restart behind a load balancer may fail only the requests that were in flight.
         countsCutOff: usesServices(plan.bed),
-        isServiceRequired: plan.budget === "inside" && !isBeyondPromises(evidence),
+        isServiceRequired: plan.budget === "inside" && !evidence.isBeyondPromises,
       },
     ),
   );
@@ -102,6 +100,7 @@ export function factsOf(evidence: Evidence): Facts {
   const { intendedOutage } = plan.expect;
   return {
     ...evidence,
+    checkers,
     all,
     operations,
     surviving,
@@ -150,7 +149,7 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
     spec: plan.topology,
     operations,
     isSimulated: isSimulated(plan.bed),
-    hasApplication: traitsOf(plan.workload.name).replacesProbe,
+    hasApplication: evidence.setup.hasApplication,
     selected: plan.checks,
     clientSites: plan.workload.spec.sites,
     isSplitExpected: isSplitExpected(plan),
@@ -163,20 +162,13 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
 const TOLERABLE_FLUSH_MS = 200;
 
 /** For each fault, the parts of the cluster that it impaired, and from when to when. */
-function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
-  const topology = systemOf(plan.topology).topology(plan.topology);
-  const places: Places = {
-    topology: { ...topology, quorumSite: plan.topology.quorumSite },
-    resolve: (name) => name,
-  };
-  return injected.flatMap(({ step, target, at }) => {
-    const fault = nameOfStep(step);
+function impairmentsOf({ setup, injected, events, vm }: Evidence): readonly Impairment[] {
+  const places: Places = { topology: setup.topology, resolve: (name) => name };
+  return injected.flatMap(({ step, name: fault, target, on, at }) => {
     const definition = faultOf(fault);
     // A fault inside another VM excuses no outage of this one.
     const isInsideVm = (definition ?? scopeOfCommand(fault)).vm === "one";
     if (vm !== undefined && step.vm !== vm && isInsideVm) return [];
-    // A target reads like "a" or "a (alink, mgmt)".
-    const [on = target] = target.split(" (");
     const parts =
       definition?.impairs({ ...step, on }, places) ?? impairedByCustom({ ...step, on }, places);
     const { damage, isPowerLoss = false, unnoticedMs = 0 } = definition ?? {};

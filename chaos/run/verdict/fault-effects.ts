@@ -2,7 +2,6 @@
 import { type FaultInstant, faultsOf, healedAt } from "../../../harness/check/events.ts";
 import type { Failure, FaultEffect } from "../../../harness/check/recovery/redundancy.ts";
 import type { Micros } from "../../../harness/record/types.ts";
-import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
 import { onlySlows } from "../../faults/registry.ts";
 import { isFaultStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
@@ -12,11 +11,11 @@ const LINK_CUTS = ["refuse-link", "blackhole-link", "jam-link"];
 const PROMPT_CHANNELS = ["alink", "alink0", "alink1", "mgmt", "lan", "trunk", "wan"];
 
 export function effectOf(fault: FaultInstant, evidence: Evidence): FaultEffect {
-  const { plan, events, watchedTo } = evidence;
+  const { setup, events, watchedTo } = evidence;
   const { at } = fault;
   const spec = specOf(fault, evidence);
   if (spec !== undefined && onlySlows(spec)) return { failures: [], isRecurring: true };
-  const failoverUs = 1_000 * failoverMsOf(plan.topology);
+  const failoverUs = 1_000 * setup.failoverMs;
   const healed = healedAt(fault, events);
   const channels = channelsOf(fault, evidence);
   const hitsClients = channels.includes("lan");
@@ -31,7 +30,7 @@ export function effectOf(fault: FaultInstant, evidence: Evidence): FaultEffect {
     }));
     return { failures, isRecurring: true, ...(hitsClients && { clientCuts }) };
   }
-  const { services } = systemOf(plan.topology).topology(plan.topology);
+  const { services } = setup.topology;
   const isCut = LINK_CUTS.includes(fault.fault);
   const isPrompt = channels.length > 0 && channels.every((name) => PROMPT_CHANNELS.includes(name));
   // Once the pair has ridden out such a cut, a slow link is the better explanation of a loss.

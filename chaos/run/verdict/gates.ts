@@ -14,7 +14,6 @@ import {
   type Recovery,
   type VerdictDocument,
 } from "../../../harness/record/types.ts";
-import { levelOf } from "../../../harness/systems/registry.ts";
 import { limitFor } from "../../plan/expectations-schema.ts";
 import type { Plan } from "../../plan/plan.ts";
 
@@ -30,8 +29,7 @@ export type GatedFigures = Pick<
   | "vms"
   | "ownCalls"
 >;
-type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge"> &
-  Partial<Pick<Plan, "topology">>;
+type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge">;
 
 /** The range in which the true value lies. */
 interface Bounds {
@@ -52,12 +50,16 @@ const TIMES = {
  * Evaluates the gates in the scenario's `expect`, then those from command-line flags. A scenario
  * can be exempt only from the latter.
  */
-export function gatesOfRun(plan: GatedPlan, figures: GatedFigures): readonly GateResult[] {
+export function gatesOfRun(
+  plan: GatedPlan,
+  figures: GatedFigures,
+  level: number | null = null,
+): readonly GateResult[] {
   const own = Object.fromEntries(
     GATE_NAMES.map((gate) => [gate, limitFor(plan.expect[gate], plan.bed)]),
   );
   const flags = evaluateGates(figures, plan.gates ?? {}).map((result): GateResult => {
-    const reason = exemption(result.gate, plan);
+    const reason = exemption(result.gate, plan, level);
     if (reason === null) return { ...result, source: "flag" };
     const why = `${result.why} (exempt: ${reason})`;
     return { ...result, source: "flag", verdict: "exempt", why };
@@ -152,11 +154,14 @@ function compare(gate: GateName, figures: GatedFigures, limit: number): Compared
   return compareTime(gate, figures.recovery, limit);
 }
 
-function exemption(gate: GateName, { expect, converge, topology }: GatedPlan): string | null {
+function exemption(
+  gate: GateName,
+  { expect, converge }: GatedPlan,
+  level: number | null,
+): string | null {
   // An intended outage does not excuse lost data.
   if (gate === "maxLostWrites" || gate === "maxRpoMs") return null;
-  if (gate === "maxDivergenceBlocks")
-    return topology !== undefined && levelOf(topology) === 1 ? "Level 1 has only one copy" : null;
+  if (gate === "maxDivergenceBlocks") return level === 1 ? "Level 1 has only one copy" : null;
   if (expect.intendedOutage !== undefined) return "the outage is intended";
   const isAwaited = converge === "duplex" || converge === "redundant" || converge === "resolved";
   if (gate !== "maxRedundancyMs" || isAwaited) return null;

@@ -13,8 +13,6 @@ import { countFalseFailovers } from "../../../harness/check/recovery/false-failo
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
 import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
-import { failoverMsOf, systemOf } from "../../../harness/systems/registry.ts";
-import { vmsOf } from "../../../harness/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withHeal } from "./causes.ts";
 import { starvationIn } from "./disturbances.ts";
@@ -24,13 +22,14 @@ import { factsOf, type Judged } from "./facts.ts";
 import { withLateGuest } from "./late-guest.ts";
 import { allowForLostNode } from "./lost-node.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
+import type { OwnCheckers, Setup } from "./setup.ts";
 import { allowForStop } from "./stopped.ts";
 import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
 
-export function judge(evidence: Evidence): Judged {
+export function judge(evidence: Evidence, checkers: OwnCheckers): Judged {
   const starved = starvationIn(evidence)?.why ?? null;
-  const measured = { ...judgeByVm(evidence), ...falseFailoversIn(evidence) };
+  const measured = { ...judgeByVm(evidence, checkers), ...falseFailoversIn(evidence) };
   const judged = markUnchecked(allowForStop(measured, evidence));
   const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
   if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
@@ -40,17 +39,22 @@ export function judge(evidence: Evidence): Judged {
 }
 
 function falseFailoversIn(evidence: Evidence): Pick<Judged, "falseFailovers"> {
-  const { plan, lines, events, watchedTo: to } = evidence;
+  const { setup, lines, events, watchedTo: to } = evidence;
   const from = lines.find((line) => line.type === "phase")?.at;
   if (from === undefined || to === null) return {};
-  const { vms } = systemOf(plan.topology).topology(plan.topology);
-  const failoverUs = 1_000 * failoverMsOf(plan.topology);
+  const { vms } = setup.topology;
+  const failoverUs = 1_000 * setup.failoverMs;
   return { falseFailovers: countFalseFailovers(events, { from, to, failoverUs, vms }) };
 }
 
-function judgeOneVm(evidence: Evidence): Judged {
-  const facts = factsOf(evidence);
-  const { checks: ofSystem, ...system } = checkSystem(evidence, facts.operations, facts.surviving);
+function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
+  const facts = factsOf(evidence, checkers);
+  const { checks: ofSystem, ...system } = checkSystem(
+    evidence,
+    checkers,
+    facts.operations,
+    facts.surviving,
+  );
   const checks: CheckResult[] = [];
   for (const it of checkersFor(facts))
     checks.push(
@@ -73,19 +77,21 @@ interface Part extends Judged {
   readonly vm: string;
 }
 
-function judgeByVm(evidence: Evidence): Judged {
-  const { plan, lines, events, isUnfinished } = evidence;
+function judgeByVm(evidence: Evidence, checkers: OwnCheckers): Judged {
+  const { setup, lines, events, isUnfinished } = evidence;
   // The plan names the VMs: one that is missing from the record must not pass unnoticed.
-  const { vms } = systemOf(plan.topology).topology(plan.topology);
-  if (vms === undefined) return judgeOneVm({ ...evidence, plan: planOfVm(plan, vmName(0)) });
+  const { vms } = setup.topology;
+  if (vms === undefined)
+    return judgeOneVm({ ...evidence, plan: planOfVm(evidence, vmName(0)) }, checkers);
   const parts = vms.map((vm): Part => {
     const own = events.filter((event) => concerns(event, vm));
-    const part = evidenceOf(planOfVm(plan, vm), [...linesOfVm(lines, vm)], own, isUnfinished);
-    return { vm, ...judgeOneVm({ ...part, vm, eventsOfAllVms: events }) };
+    const seen = { lines: [...linesOfVm(lines, vm)], events: own };
+    const part = evidenceOf({ ...seen, setup, plan: planOfVm(evidence, vm) }, isUnfinished);
+    return { vm, ...judgeOneVm({ ...part, vm, eventsOfAllVms: events }, checkers) };
   });
   const checks = mergeChecks(parts);
   const isReadable = checks.every(({ name }) => name !== "history");
-  const own = checkSystem(evidence, isReadable ? operationsOf(lines) : []);
+  const own = checkSystem(evidence, checkers, isReadable ? operationsOf(lines) : []);
   const ofSystem = own.checks.map((check) => excused(check, concernOf(check), evidence));
   return {
     ...worstOf(parts),
@@ -93,13 +99,12 @@ function judgeByVm(evidence: Evidence): Judged {
     ...own,
     checks: [...checks, ...ofSystem],
     verdict: composeVerdict([...checks, ...ofSystem]),
-    vms: parts.map((part) => summaryOf(part, plan)),
+    vms: parts.map((part) => summaryOf(part, setup)),
   };
 }
 
-function planOfVm(plan: Plan, vm: string): Plan {
-  const { level, preferred } =
-    vmsOf(plan.topology).find((other) => other.vm === vm) ?? plan.topology;
+function planOfVm({ plan, setup }: Evidence, vm: string): Plan {
+  const { level, preferred } = setup.vms.find((other) => other.vm === vm) ?? plan.topology;
   const { vms, ...expect } = plan.expect;
   const topology = { ...plan.topology, level, preferred };
   return { ...plan, level, topology, expect: { ...expect, ...vms?.[vm] } };
@@ -176,10 +181,10 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
   };
 }
 
-function summaryOf(part: Part, { topology }: Plan): VmVerdict {
+function summaryOf(part: Part, setup: Setup): VmVerdict {
   const { vm, checks, operations, lost, divergence, availability } = markUnchecked(part);
-  const own = vmsOf(topology).find((other) => other.vm === vm);
-  const level = systemOf(topology).level ?? (own?.startsUnprotected === false ? own.level : null);
+  const own = setup.vms.find((other) => other.vm === vm);
+  const level = setup.level ?? (own?.startsUnprotected === false ? own.level : null);
   const verdict = composeVerdict(checks.filter(({ name }) => name !== "unfinished-write"));
   return { vm, level, verdict, operations, lost, divergence, availability };
 }

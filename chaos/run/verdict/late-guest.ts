@@ -1,14 +1,10 @@
 /** Adds to a missed recovery what a native guest was doing when the wait ended. */
-import {
-  type GuestState,
-  guestHostOf,
-  guestStateAt,
-} from "../../../harness/check/native/guest-time.ts";
+import { guestHostOf } from "../../../harness/check/events.ts";
+import { type GuestState, guestStateAt } from "../../../harness/check/owners/guest-time.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { patienceUs } from "../timeline/spans.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** @param earlier the results before this one; only the first missed recovery is explained */
@@ -17,7 +13,7 @@ export function withLateGuest(
   earlier: readonly CheckResult[],
   evidence: Evidence,
 ): CheckResult {
-  const { plan, events, injected, watchedTo } = evidence;
+  const { plan, setup, events, injected, watchedTo } = evidence;
   if (!isMissedRecovery(check) || earlier.some(isMissedRecovery) || watchedTo === null)
     return check;
   const state = guestStateAt(events, watchedTo);
@@ -31,7 +27,7 @@ export function withLateGuest(
       : `was back on host ${host} for the last ${span}`;
   const doing = phase === "starting" ? `was still starting on host ${host} after ${span}` : serving;
   const finding = escapeControls(`${name} ${doing}${quoteOf(state, events, watchedTo)}`);
-  const advice = `To wait longer than ${patienceUs(plan) / 1e6} s, raise --deadline`;
+  const advice = `To wait longer than ${(plan.deadlineMs + setup.startMs) / 1_000} s, raise --deadline`;
   return { ...check, why: `${check.why}; ${finding}. ${advice}` };
 }
 

@@ -4,16 +4,16 @@
  */
 
 import type { RunChecker } from "../../../harness/check/checker.ts";
-import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
+import { GATE_CONCERNS, ofUser } from "../../../harness/check/concerns.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
 import { runGuarded } from "../../../harness/check/verdict.ts";
-import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
+import type { CheckResult, GateResult, RunEvent } from "../../../harness/record/types.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { withCause } from "./causes.ts";
-import { customChecksIn } from "./custom-checks.ts";
 import { emulatorIn } from "./disturbances.ts";
 import { excused } from "./excuses.ts";
 import { checkExpectations } from "./expectations.ts";
@@ -37,9 +37,9 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   {
     name: "workload",
     isSafety: true,
-    check: ({ plan, all, events, own }) =>
+    check: ({ plan, setup, checkers, all, events, own }) =>
       checkWorkload(
-        plan,
+        { plan, setup, checkers },
         { operations: withoutGivenUp(all, own?.surviving), events },
         own?.durabilityBySide !== undefined,
       ),
@@ -106,7 +106,7 @@ export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<C
 }
 
 export function gatesOf(facts: Facts, checks: readonly CheckResult[]): readonly GateResult[] {
-  const gates = gatesOfRun(facts.plan, { ...facts.figures, checks });
+  const gates = gatesOfRun(facts.plan, { ...facts.figures, checks }, facts.setup.level);
   return gates.map((gate) => excused(gate, GATE_CONCERNS[gate.gate], facts));
 }
 
@@ -121,7 +121,7 @@ function checkSelected(facts: Facts): readonly CheckResult[] {
       const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
       const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
       return runGuarded(name, check).map((check) =>
-        withCause(unlessWithoutData(plan, seen, { ...check, name }), facts),
+        withCause(unlessWithoutData(facts, seen, { ...check, name }), facts),
       );
     })
     .flatMap((found) => {
@@ -155,4 +155,20 @@ export function expectingViolation(
         concern: "outcome",
         why: `a violation was expected, but the check held: ${why}`,
       };
+}
+
+const VERDICTS = ["pass", "fail", "unknown"] as const;
+
+/** The recorded results of the plan's checks that are not built in. A missing one is `unknown`. */
+function customChecksIn({ checks }: Plan, events: readonly RunEvent[]): readonly CheckResult[] {
+  return checks
+    .filter((name) => checkerOf(name) === undefined)
+    .map((name) => {
+      const event = events.findLast(
+        (event) => event.what === "check" && event.source === "harness" && event.name === name,
+      );
+      const verdict = VERDICTS.find((verdict) => verdict === event?.["verdict"]);
+      if (verdict !== undefined) return ofUser({ name, verdict, why: String(event?.["why"]) });
+      return { name, verdict: "unknown", why: "the record has no result of this checker" };
+    });
 }

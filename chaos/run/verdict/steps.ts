@@ -8,17 +8,14 @@ import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
-import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
+import { isFaultStep, isRequired, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
-import { patienceUs } from "../timeline/spans.ts";
 import type { MissedStep } from "../timeline/timeline.ts";
-import { isRequired } from "../timeline/waits.ts";
 import type { Evidence } from "./evidence.ts";
 import { TO_HIT_A_RESYNC } from "./expectations.ts";
-import { isBeyondPromises, isRandomOnServer } from "./promises.ts";
 
 /** A fault that was not injected, or had no effect, tests nothing. */
-export function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
+export function checkFaults({ plan, setup, injected, missed, events, vm }: Evidence): CheckResult {
   const name = "faults";
   const early = eventsNamed(events, "not-redundant").at(0);
   if (early !== undefined) {
@@ -29,7 +26,7 @@ export function checkFaults({ plan, injected, missed, events, vm }: Evidence): C
     const effective = injected.filter(({ proof }) => proof?.hasBitten === true).length;
     const why = `${injected.length} of ${plan.steps.length} random steps ran, ${effective} took effect`;
     if (effective > 0) return { name, verdict: "pass", why };
-    const isUntested = isRandomOnServer(plan) && plan.steps.length > 0;
+    const isUntested = setup.isRandomOnServer && plan.steps.length > 0;
     return isUntested ? { name, verdict: "unknown", why } : notJudged(name, why);
   }
   const isUnmoved = (one: InjectedFault): boolean =>
@@ -90,20 +87,20 @@ function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean 
 }
 
 export function checkConvergence(evidence: Evidence): CheckResult {
-  const { plan, injected, missed, convergedAt, events } = evidence;
+  const { plan, setup, injected, missed, convergedAt, events } = evidence;
   const name = "convergence";
-  if (isBeyondPromises(evidence)) {
+  if (evidence.isBeyondPromises) {
     const why =
       "the system did not recover from overlapping faults, which it does not promise to survive. In the adapter, `tolerates: { overlap: true }` makes this a failure, and `false` leaves such faults out";
     return { name, verdict: "unknown", why };
   }
   const { converge, budget } = plan;
-  const deadlineMs = patienceUs(plan) / 1_000;
+  const deadlineMs = plan.deadlineMs + setup.startMs;
   const when = missed?.step.when ?? null;
   if (missed !== null && when !== null && isRequired(when) && budget === "inside") {
     const last = injected.at(-1);
     const why =
-      isRandomOnServer(plan) && last !== undefined
+      setup.isRandomOnServer && last !== undefined
         ? `no recovery after ${nameOfStep(last.step)} of ${last.target} (step ${missed.number - 1}), with every fault healed; --deadline sets the wait`
         : `step ${describeMissed(missed)}`;
     return { name, verdict: "fail", why };

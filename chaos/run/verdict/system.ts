@@ -3,30 +3,13 @@
 import { describeTally, tallyFaults } from "../../../harness/check/fault-tally.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
-import { guestOf } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
-import { traitsOf } from "../../../harness/workload/traits.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withApplication } from "./application.ts";
-import { conditionsOf } from "./conditions.ts";
 import type { Evidence } from "./evidence.ts";
-import { isRandomOnServer } from "./promises.ts";
-
-type Identity = Pick<
-  VerdictDocument,
-  "schema" | "scenario" | "seed" | "bed" | "level" | "system" | "conditions" | "vary"
->;
-
-export function identityOf(plan: Plan, events: Evidence["events"] = []): Identity {
-  const { schema, scenario, seed, bed, topology, vary } = plan;
-  const { name, level = plan.level } = systemOf(topology);
-  const system = topology.system === undefined ? {} : { system: { name } };
-  const conditions = conditionsOf(plan, events);
-  return { schema, scenario, seed, bed, level, conditions, ...system, ...(vary && { vary }) };
-}
+import type { OwnCheckers } from "./setup.ts";
 
 /**
  * Runs the `check` of the guest application and of the system. With several VMs, they run once on
@@ -34,15 +17,14 @@ export function identityOf(plan: Plan, events: Evidence["events"] = []): Identit
  */
 export function checkSystem(
   evidence: Evidence,
+  checkers: OwnCheckers,
   operations: readonly Operation[],
   surviving: readonly Operation[] = operations,
 ): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
-  const { plan, lines, events, vm, isUnfinished } = evidence;
+  const { plan, setup, lines, events, vm, isUnfinished } = evidence;
   if (vm !== undefined) return { checks: [] };
   const { topology: spec, bed } = plan;
-  const system = systemOf(spec);
-  const guest = guestOf(spec);
-  const { name, safetyChecks = [] } = system;
+  const name = setup.system;
   const record = {
     spec,
     lines,
@@ -50,22 +32,22 @@ export function checkSystem(
     surviving,
     events,
     isSimulated: isSimulated(bed),
-    hasApplication: traitsOf(plan.workload.name).replacesProbe,
+    hasApplication: setup.hasApplication,
     disruptionOf,
   };
-  const ofGuest = isUnfinished ? [] : runGuarded(guest.name, () => guest.check?.(record) ?? []);
+  const ofGuest = isUnfinished ? [] : runGuarded(setup.guest, () => checkers.guest(record));
   const { check, figures } = guardChecker(name, () => ({
     check: { name, verdict: "pass", why: "" } as const,
-    findings: system.check?.(record),
+    findings: checkers.system(record),
   }));
   if (figures === null) return { checks: [...ofGuest, check] };
   if (figures.findings === undefined) return { checks: ofGuest };
   const { checks, unavailableByDesign = [], ...facts } = figures.findings;
-  const own = checks.filter((check) => !isUnfinished || safetyChecks.includes(check.name));
+  const own = checks.filter((check) => !isUnfinished || checkers.safetyChecks.includes(check.name));
   const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
   const { ran, missed } = describeTally(tallyFaults(events));
   const tally = `Of the random faults, ${ran}.${missed && ` Never ran: ${missed}.`}`;
-  const hasTally = isRandomOnServer(plan) && plan.steps.length > 0;
+  const hasTally = setup.isRandomOnServer && plan.steps.length > 0;
   const added = [...(hasTally ? [tally] : []), ...omittedLimitNotes(plan)];
   const notes = added.length > 0 ? { notes: [...added, ...(facts.notes ?? [])] } : {};
   return {

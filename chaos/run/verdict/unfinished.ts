@@ -9,19 +9,14 @@ import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
 import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
 import { messageOf } from "../../../harness/support/errors.ts";
-import type { Plan } from "../../plan/plan.ts";
-import { evidenceOf } from "./evidence.ts";
+import { evidenceOf, type Recorded, type Seen } from "./evidence.ts";
 import { type Judged, NOTHING_JUDGED } from "./facts.ts";
 import { lastingGuestFailure } from "./guest-failures.ts";
 import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
+import type { OwnCheckers } from "./setup.ts";
 
 export type UnfinishedEnd = "interrupted" | "failed" | "broken";
-
-interface Seen {
-  readonly lines: readonly HistoryLine[];
-  readonly events: readonly RunEvent[];
-}
 
 const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
 
@@ -47,9 +42,9 @@ function outOfTime(lines: readonly HistoryLine[], cutAt: Micros): CheckResult {
  * Counts the operations so far and runs the safety checks on them. The result never passes. It is
  * `broken` if the harness failed, unless the record shows that the system caused the failure.
  */
-export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Judged {
-  const causes = end === "broken" ? [] : causesIn(plan, seen.events);
-  const soFar = { ...markUnchecked(judgeSoFar(plan, seen)), ...quotesIn(seen) };
+export function judgeUnfinished(seen: Recorded, checkers: OwnCheckers, end: UnfinishedEnd): Judged {
+  const causes = end === "broken" ? [] : causesIn(seen);
+  const soFar = { ...markUnchecked(judgeSoFar(seen, checkers)), ...quotesIn(seen) };
   const [cut] = eventsNamed(seen.events, "cut-short");
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];
@@ -62,14 +57,15 @@ export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Jud
 }
 
 /** What the system did that may have ended the run. */
-function causesIn(plan: Plan, events: readonly RunEvent[]): readonly CheckResult[] {
+function causesIn(seen: Recorded): readonly CheckResult[] {
+  const { events } = seen;
   const failed = [
     ...eventsNamed(events, "never-served").map(
       ({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const,
     ),
     ...runGuarded("invariants", () => checkInvariants(events)),
     ...runGuarded("processes", () => {
-      const evidence = evidenceOf(plan, [], events);
+      const evidence = evidenceOf(seen);
       // The clients belong to the harness.
       const exits = evidence.exits.filter(({ process }) => process !== WORKLOAD_PROCESS);
       return checkProcesses({ ...evidence, exits }, { areRulesChecked: true });
@@ -101,14 +97,13 @@ function mayBeLate({ lines, events }: Seen, checks: readonly CheckResult[]): boo
   return !checks.some(({ name, verdict }) => name === "linearizability" && verdict === "fail");
 }
 
-function judgeSoFar(plan: Plan, { lines, events }: Seen): Omit<Judged, "verdict"> {
-  if (!lines.some(({ type }) => type === "invoke")) return NOTHING_JUDGED;
+function judgeSoFar(seen: Recorded, checkers: OwnCheckers): Omit<Judged, "verdict"> {
+  if (!seen.lines.some(({ type }) => type === "invoke")) return NOTHING_JUDGED;
   try {
-    const { checks, operations, lost } = judge(evidenceOf(plan, lines, events, true));
+    const { checks, operations, lost } = judge(evidenceOf(seen, true), checkers);
     // The early end is the reason why a check could not decide.
     const decided = checks.filter(({ verdict }) => verdict !== "unknown");
-    if (!mayBeLate({ lines, events }, decided))
-      return { ...NOTHING_JUDGED, checks: decided, operations, lost };
+    if (!mayBeLate(seen, decided)) return { ...NOTHING_JUDGED, checks: decided, operations, lost };
     const others = decided.filter(({ name }) => name !== "durability");
     return { ...NOTHING_JUDGED, checks: others, operations };
   } catch (error: unknown) {

@@ -3,6 +3,7 @@
  * checks that cannot see its data. The probe is the client that writes its own keys at a fixed
  * rate, beside the workload, to measure downtime.
  */
+
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
@@ -13,7 +14,6 @@ import {
   isKeyValue,
 } from "../../../harness/check/operations.ts";
 import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
-import { concerns, linesOfVm } from "../../../harness/record/by-vm.ts";
 import { isEvent } from "../../../harness/record/events.ts";
 import {
   ABORTED,
@@ -22,11 +22,11 @@ import {
   type RunEvent,
 } from "../../../harness/record/types.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { operationsOfSystem, systemOf } from "../../../harness/systems/registry.ts";
-import { findWorkload } from "../../../harness/workload/registry.ts";
-import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isRandomOnServer } from "./promises.ts";
+import type { Evidence } from "./evidence.ts";
+import type { OwnCheckers } from "./setup.ts";
+
+type Run = Pick<Evidence, "plan" | "setup"> & { readonly checkers: OwnCheckers };
 
 interface Seen {
   readonly operations: readonly AnyOperation[];
@@ -47,34 +47,6 @@ export function readOperations(lines: readonly HistoryLine[]): {
   return figures === null ? { all: [], problems: [check] } : { all: figures.all, problems: [] };
 }
 
-/**
- * Runs the checkers of a user's workload, for each VM, and returns their results as events. A
- * stored run can then be checked again without their code.
- */
-export function runWorkloadCheckers(
-  plan: Plan,
-  {
-    lines,
-    events,
-  }: { readonly lines: readonly HistoryLine[]; readonly events: readonly RunEvent[] },
-): readonly RunEvent[] {
-  const { workload = "" } = plan.workload.spec;
-  const checkers = isModulePath(workload) ? (findWorkload(workload)?.checkers ?? []) : [];
-  const head = { at: events.at(-1)?.at ?? 0, source: "harness", what: "workload-check" } as const;
-  const { vms = [undefined] } = systemOf(plan.topology).topology(plan.topology);
-  return vms.flatMap((vm) =>
-    checkers.map((checker): RunEvent => {
-      // Each gets a copy, so that it cannot change what the other checkers read.
-      const seen = structuredClone({
-        operations: allOperationsOf(vm === undefined ? lines : [...linesOfVm(lines, vm)]),
-        events: events.filter((event) => vm === undefined || concerns(event, vm)),
-      });
-      const { name, verdict, why } = resultOf(checker, plan, seen);
-      return { ...head, name, verdict, why, ...(vm === undefined ? {} : { vm }) };
-    }),
-  );
-}
-
 /** Drops a workload's own operations that a disaster undid. The probe's stay, to identify its keys. */
 export function withoutGivenUp(
   all: readonly AnyOperation[],
@@ -85,22 +57,26 @@ export function withoutGivenUp(
 }
 
 /** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
-export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
+export function checkWorkload(
+  { plan, setup, checkers }: Run,
+  seen: Seen,
+  hasSplit: boolean,
+): readonly CheckResult[] {
   const { workload = "reference" } = plan.workload.spec;
-  if (traitsOf(workload).data === "ids")
+  if (setup.data === "ids")
     return checkRequestFile(seen.operations.filter(isKeyValue), seen.events);
   const results: readonly CheckResult[] = isModulePath(workload)
     ? seen.events
         .filter((event) => isEvent(event, "workload-check"))
         .map(({ name, verdict, why }) => ofUser({ name, verdict, why }))
-    : (findWorkload(workload)?.checkers ?? []).map((checker) => resultOf(checker, plan, seen));
+    : checkers.workload.map((checker) => resultOf(checker, plan, seen));
   if (hasSplit) return results.map(({ name }) => notJudged(name, "the run had a split brain"));
   if (results.length > 0 || seen.operations.every((operation) => operation.workload === undefined))
     return results;
   return [{ name: "workload", verdict: "unknown", why: `no checker of ${workload} has run` }];
 }
 
-function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult {
+export function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult {
   // The probe's keys are also read back and deleted, in other roles.
   const probed = new Set(seen.operations.flatMap(({ role, key }) => (role === "probe" ? key : [])));
   const operations = seen.operations.filter(
@@ -111,21 +87,14 @@ function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult
   return { ...result, verdict: "unknown", why: "none of the workload's operations succeeded" };
 }
 
-/** Whether the probe writes keys. If not, it only sends requests, and leaves no data to check. */
-function hasData({ workload, topology }: Plan): boolean {
-  return (
-    traitsOf(workload.name).data !== "none" &&
-    (operationsOfSystem(topology)?.includes("write") ?? true)
-  );
-}
-
 /** Withdraws a check of data that did not see the workload's data. */
-export function unlessWithoutData(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
-  const { data } = traitsOf(plan.workload.name);
+export function unlessWithoutData(run: Run, seen: Seen, check: CheckResult): CheckResult {
+  const { data, canWrite } = run.setup;
+  const hasData = data !== "none" && canWrite;
   if (data === "ids") return ofIds(seen, check);
-  if (check.name === "durability" && check.verdict === "pass" && hasData(plan))
-    return besideOwnCheckers(plan, seen, check);
-  if (hasData(plan)) return check;
+  if (check.name === "durability" && check.verdict === "pass" && hasData)
+    return besideOwnCheckers(run, seen, check);
+  if (hasData) return check;
   const why =
     data === "none"
       ? "an HTTP workload checks no data"
@@ -144,10 +113,10 @@ function ofIds({ operations }: Seen, check: CheckResult): CheckResult {
 }
 
 /** Withdraws a durability pass, which covers only the probe's keys, if a workload check failed. */
-function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
+function besideOwnCheckers(run: Run, seen: Seen, check: CheckResult): CheckResult {
   const hasOwnData = seen.operations.some(({ workload }) => workload !== undefined);
-  if (!hasOwnData || !isModulePath(plan.workload.name)) return check;
-  const failed = checkWorkload(plan, seen, false).find(({ verdict }) => verdict === "fail");
+  if (!hasOwnData || !isModulePath(run.plan.workload.name)) return check;
+  const failed = checkWorkload(run, seen, false).find(({ verdict }) => verdict === "fail");
   if (failed === undefined) return check;
   return notJudged(check.name, `it sees only the probe's writes; see the check ${failed.name}`);
 }
@@ -158,11 +127,11 @@ function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckRes
  * may overwrite keys as often as it likes: linearizability covers those writes.
  */
 export function accountedWrites(
-  plan: Plan,
+  { plan, setup }: Evidence,
   writes: readonly AcknowledgedWrite[],
 ): readonly AcknowledgedWrite[] {
   const { spec } = plan.workload;
-  if ((spec.workload ?? spec.rate) === undefined && !isRandomOnServer(plan)) return writes;
+  if ((spec.workload ?? spec.rate) === undefined && !setup.isRandomOnServer) return writes;
   return writes.filter(
     ({ operation, outcome }) => operation.role === "probe" || outcome.kind !== "unchecked",
   );

@@ -7,9 +7,9 @@ import { formatMs } from "../../../reports/model/format.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
 import { allowedRise, type Metric } from "../../../reports/model/regression.ts";
 import { type Stage, stageLabel, stagesOf } from "../../../reports/model/stages.ts";
+import { excuseInRecord } from "../../run/recheck.ts";
 import { compareTime } from "../../run/verdict/gates.ts";
 import type { MissedLimit } from "../../run/verdict/misses.ts";
-import { excuseInRecord } from "../../run/verdict/recheck.ts";
 
 /** A run, and its counterpart in the baseline. */
 export interface Pair {

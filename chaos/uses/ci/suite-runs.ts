@@ -11,7 +11,7 @@ import type { RunEntry, Steps, TestCase } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { counted } from "../../../reports/model/format.ts";
 import { nameOfStep } from "../../plan/steps.ts";
-import { planIn, recheckRun, withAssertions } from "../../run/verdict/recheck.ts";
+import { planIn, recheckRun, withAssertions } from "../../run/recheck.ts";
 import { groupOf, type TapRun } from "./run-tap.ts";
 import { hashOf, storedEntry } from "./summary-file.ts";
 import type { TapCase } from "./tap-cases.ts";

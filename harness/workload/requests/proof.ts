@@ -4,7 +4,7 @@
  * read is a listing, which returns all writes, it must also hold a burst of them.
  */
 
-import { isRateLimited, RATE_LIMIT_ADVICE } from "../rate-limit.ts";
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/rate-limit.ts";
 import { type Exchange, lacking } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";

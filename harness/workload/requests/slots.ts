@@ -3,9 +3,10 @@
  * probe misses that, since its rate leaves room to spare. An application's slots are the requests
  * that it serves at once without refusing any. They are counted, so no time decides the result.
  */
+
+import { TOO_MANY_REQUESTS } from "../../check/rate-limit.ts";
 import type { EventFields } from "../../record/event-fields.ts";
 import { messageOf } from "../../support/errors.ts";
-import { TOO_MANY_REQUESTS } from "../rate-limit.ts";
 import type { WithCopy } from "./capacity.ts";
 import type { RequestFile } from "./file.ts";
 import { nextId } from "./ids.ts";

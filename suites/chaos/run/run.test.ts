@@ -12,6 +12,8 @@ import * as v from "valibot";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { type Plan, parsePlan, planRun } from "../../../chaos/plan/plan.ts";
+import { judgeRun } from "../../../chaos/run/judge-run.ts";
+import { recheckRun } from "../../../chaos/run/recheck.ts";
 import {
   type RunOptions,
   type RunOutcome,
@@ -19,9 +21,6 @@ import {
   type StartBed,
 } from "../../../chaos/run/run.ts";
 import { HandFaults } from "../../../chaos/run/timeline/by-hand.ts";
-import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
-import { judge } from "../../../chaos/run/verdict/judge.ts";
-import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -106,7 +105,7 @@ await t.test("an exit on a broken invariant fails, whichever checks are chosen",
     const events = readEvents(join(folder, "events.ndjson")).lines;
     const end = { process: "q1", status: 10, signal: null, expected: false };
     const ended = { at: events.at(-1)?.at ?? 0, source: "harness", what: "exit", ...end } as const;
-    const again = judge(evidenceOf(plan, lines, [...events, ended]));
+    const again = judgeRun(plan, { lines, events: [...events, ended] });
     t.same(
       again.checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name),
       [checks.includes("invariants") ? "invariants" : "processes"],
@@ -128,6 +127,7 @@ await t.test("the folder holds what was planned, what happened, and the verdict"
   const { folder, verdict } = await run({});
   const names = [
     "plan.json",
+    "setup.json",
     "environment.json",
     "history.ndjson",
     "events.ndjson",
@@ -331,7 +331,7 @@ await t.test("manual faults on a failed run's cluster do not alter its verdict",
   const { lines } = readHistory(join(folder, "history.ndjson"));
   const { lines: events } = readEvents(join(folder, "events.ndjson"));
   const plan = planRun(KILL, { seed: SEED, bed: "sim" });
-  t.same(judge(evidenceOf(plan, lines, events)).checks, verdict.checks, "the record says the same");
+  t.same(judgeRun(plan, { lines, events }).checks, verdict.checks, "the record says the same");
   const never = async (): Promise<void> => void t.fail("a cluster that passed is not kept");
   await run({}, { keep: never });
   t.end();

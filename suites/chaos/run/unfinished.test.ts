@@ -2,11 +2,13 @@
  * An interrupted run fails only on evidence that would also fail a finished one. The inputs are
  * hand-built events, and passing simulated runs that are truncated at many points.
  */
+
 import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { bedStarter } from "../../../chaos/run/beds.ts";
+import { checkersOf, setupOf } from "../../../chaos/run/judge-run.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
 import { judgeUnfinished } from "../../../chaos/run/verdict/unfinished.ts";
 import { DISK_FAILED_STATUS } from "../../../harness/check/invariants.ts";
@@ -26,7 +28,11 @@ await t.test("an exit fails an interrupted run unless a fault explains it", asyn
       { ...head, what: "fault", state: "injected", ...fault },
       { ...head, what: "exit", process, status: DISK_FAILED_STATUS, signal: null, expected: false },
     ];
-    return judgeUnfinished(plan, { lines: [], events }, "interrupted").verdict;
+    return judgeUnfinished(
+      { plan, setup: setupOf(plan), lines: [], events },
+      checkersOf(plan),
+      "interrupted",
+    ).verdict;
   };
   t.same(["a", "b"].map(verdictAfterExitOf), ["fail", "unknown"]);
 });
@@ -51,7 +57,11 @@ for (const name of ["dr/site-loss", "split/resolved"]) {
         !("at" in it) || Number(it.at) <= (covered.us * cut) / CUTS;
       const lines = rigs.flatMap(({ history = [] }) => history.filter(isEarlier));
       const events = rigs.flatMap((rig) => rig.events().filter(isEarlier));
-      const soFar = judgeUnfinished(plan, { lines, events }, "interrupted");
+      const soFar = judgeUnfinished(
+        { plan, setup: setupOf(plan), lines, events },
+        checkersOf(plan),
+        "interrupted",
+      );
       t.equal(soFar.verdict, "unknown", `cut ${cut}`, { checks: soFar.checks });
       t.equal(soFar.operations.ok, lines.filter(({ type }) => type === "ok").length);
     }

@@ -79,6 +79,7 @@ await t.test("a run in sim passes, and its last line is the folder", async (t) =
   t.match(folder, /^\.faultline\/runs\/[^/]+-level2-kill-active-7$/);
   for (const name of [
     "plan.json",
+    "setup.json",
     "history.ndjson",
     "events.ndjson",
     "verdict.json",

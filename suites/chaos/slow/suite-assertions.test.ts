@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
+import { recheckRun } from "../../../chaos/run/recheck.ts";
 import { readBaseline } from "../../../chaos/uses/ci/summary-file.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
 import { userProject } from "../../support/user-project.ts";

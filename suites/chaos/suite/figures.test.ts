@@ -8,7 +8,7 @@ import {
   startCluster,
   type Verdict,
 } from "../../../chaos/index.ts";
-import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
+import { recheckRun } from "../../../chaos/run/recheck.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { renderReport } from "../../../reports/html/report.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";

@@ -2,12 +2,13 @@
  * An application on a virtual clock, run through the real probe, baseline, recovery and checks.
  * Its workers take requests from one unbounded queue, and never notice that a client has given up.
  */
+
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
+import { evidenceOfRun } from "../../../chaos/run/judge-run.ts";
 import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
 import type { Injection } from "../../../chaos/run/timeline/injections.ts";
 import { awaitRecovery } from "../../../chaos/run/timeline/recovery.ts";
-import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
 import { checkConvergence } from "../../../chaos/run/verdict/steps.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
@@ -237,7 +238,7 @@ export async function runModel(model: Model) {
   await awaitRecovery({ rig, plan, injections, workload, onProgress });
   await workload.finish(clock.now() + 1_000 * TIMEOUT_MS);
 
-  const evidence = evidenceOf(plan, lines, events);
+  const evidence = evidenceOfRun(plan, { lines, events });
   const { check, recovery } = checkRecovery(
     { lines, operations: operationsOf(lines), events },
     { convergedAt: evidence.watchedTo, probePeriodUs: periodUs() },

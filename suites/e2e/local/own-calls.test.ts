@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import t from "tap";
 import { assertGates, startCluster } from "../../../chaos/index.ts";
-import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
+import { recheckRun } from "../../../chaos/run/recheck.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { renderReport } from "../../../reports/html/report.ts";
 

@@ -6,9 +6,10 @@
  * The check `one-runner` fails if a host accepts client input after its peer was allowed to run
  * standalone, so it compares times from two machines.
  */
+
 import t from "tap";
+import { evidenceOfRun } from "../../../chaos/run/judge-run.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
 import { excused } from "../../../chaos/run/verdict/excuses.ts";
 import { concernOf } from "../../../harness/check/concerns.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
@@ -75,8 +76,11 @@ await t.test("an unplanned outage excuses lateness, and never a lost write", (t)
   t.equal(checkRealLinks(outage(900_000), 1_000).verdict, "pass");
   t.match(checkRealLinks(outage(3e6), 1_000), { verdict: "unknown", why: /a and b .* 3000 ms/ });
   const after = (name: string, events: RunEvent[]): string =>
-    excused({ name, verdict: "fail", why: "" }, concernOf({ name }), evidenceOf(plan, [], events))
-      .verdict;
+    excused(
+      { name, verdict: "fail", why: "" },
+      concernOf({ name }),
+      evidenceOfRun(plan, { lines: [], events }),
+    ).verdict;
   t.equal(after("recovery", []), "fail");
   t.equal(after("recovery", outage(3e6)), "unknown");
   t.equal(after("durability", outage(3e6)), "fail");

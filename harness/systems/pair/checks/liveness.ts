@@ -6,8 +6,8 @@
  * or its application takes does not count (check/native/guest-time.ts).
  */
 
-import { guestSpansIn } from "../../../check/native/guest-time.ts";
 import type { Operation } from "../../../check/operations.ts";
+import { guestSpansIn } from "../../../check/owners/guest-time.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
 import { bootMsOf } from "../../../guests/registry.ts";

@@ -9,7 +9,7 @@
 import t from "tap";
 import { planRun } from "../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../chaos/plan/scenario.ts";
-import { evidenceOf } from "../../../../chaos/run/verdict/evidence.ts";
+import { evidenceOfRun } from "../../../../chaos/run/judge-run.ts";
 import { vmRecordOf } from "../../../../chaos/run/verdict/facts.ts";
 import type { Operation } from "../../../../harness/check/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
@@ -57,7 +57,7 @@ function check(
       end: isServed ? { kind: "ok", at: invokedAt + 1_000, value: null } : { kind: "info" },
     };
   });
-  const record = vmRecordOf(evidenceOf(plan, [], events), operations);
+  const record = vmRecordOf(evidenceOfRun(plan, { lines: [], events }), operations);
   const periods = periodsOf(record);
   const [result = { verdict: "absent", why: "" }] = checkLiveness(record, periods);
   return { ...result, byDesign: outagesByDesign(periods, operations).map(({ why }) => why) };

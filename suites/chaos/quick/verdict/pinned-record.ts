@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { recheckRun } from "../../../../chaos/run/verdict/recheck.ts";
+import { recheckRun } from "../../../../chaos/run/recheck.ts";
 import { compareWithBaseline } from "../../../../chaos/uses/ci/baseline.ts";
 import { canonicalJson } from "../../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../../harness/record/run-folder.ts";

@@ -1,10 +1,10 @@
 /** The events of a real `level2/ten-vms`, in which a stall moved vm7 before the fault. */
+
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import t from "tap";
 import { parsePlan } from "../../../../chaos/plan/plan.ts";
-import { evidenceOf } from "../../../../chaos/run/verdict/evidence.ts";
-import { judge } from "../../../../chaos/run/verdict/judge.ts";
+import { judgeRun } from "../../../../chaos/run/judge-run.ts";
 import type { CheckResult, RunEvent } from "../../../../harness/record/types.ts";
 
 const read = (file: string): string =>
@@ -13,7 +13,7 @@ const plan = parsePlan(read("plan.json"), "plan.json");
 const events = JSON.parse(`[${read("events.ndjson").trim().split("\n").join()}]`) as RunEvent[];
 
 function expectationsOf(seen: readonly RunEvent[], bed = plan.bed): CheckResult | undefined {
-  return judge(evidenceOf({ ...plan, bed }, [], seen)).checks.find(
+  return judgeRun({ ...plan, bed }, { lines: [], events: seen }).checks.find(
     ({ name }) => name === "expectations",
   );
 }

@@ -1,8 +1,10 @@
 /** A search checks after each round, stops at the first violation, and keeps to its time limit. */
+
 import t, { type Test } from "tap";
 import { planRun } from "../../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../../chaos/plan/scenario.ts";
 import { bedStarter } from "../../../../chaos/run/beds.ts";
+import { checkersOf, setupOf } from "../../../../chaos/run/judge-run.ts";
 import { runScenario, type StartBed } from "../../../../chaos/run/run.ts";
 import { Search, type SearchLimits } from "../../../../chaos/run/timeline/search.ts";
 import { judgeUnfinished } from "../../../../chaos/run/verdict/unfinished.ts";
@@ -147,7 +149,11 @@ await t.test("a run that was cut short says how long the system had been silent"
   model.perform("key", "value");
   const cut: RunEvent = { at: 42e6, source: "harness", what: "cut-short", by: "time-limit" };
   const whyOf = (lines: readonly HistoryLine[]): string | undefined =>
-    judgeUnfinished(PLAN, { lines, events: [cut] }, "interrupted").checks.at(-1)?.why;
+    judgeUnfinished(
+      { plan: PLAN, setup: setupOf(PLAN), lines, events: [cut] },
+      checkersOf(PLAN),
+      "interrupted",
+    ).checks.at(-1)?.why;
   t.match(whyOf(model.lines), /the last request had succeeded 42\.0 s earlier/);
   t.match(whyOf([]), /no request had succeeded/);
 });
@@ -159,7 +165,11 @@ await t.test("a read-back that was cut short does not prove a loss", async (t) =
   const lines: HistoryLine[] = [...model.lines, { type: "phase", at: 100, phase: "end" }];
   const verdictOf = (cutAt: number, checks: typeof PLAN.checks): string => {
     const cut: RunEvent = { at: cutAt, source: "harness", what: "cut-short", by: "time-limit" };
-    return judgeUnfinished({ ...PLAN, checks }, { lines, events: [cut] }, "interrupted").verdict;
+    return judgeUnfinished(
+      { plan: { ...PLAN, checks }, setup: setupOf(PLAN), lines, events: [cut] },
+      checkersOf(PLAN),
+      "interrupted",
+    ).verdict;
   };
   t.equal(verdictOf(50, ["durability"]), "unknown");
   t.equal(verdictOf(150, ["durability"]), "fail", "the read-back was complete");

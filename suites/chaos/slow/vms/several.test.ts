@@ -6,10 +6,9 @@
 import t from "tap";
 import { parseClusterSpec } from "../../../../chaos/plan/topology.ts";
 import { bedStarter } from "../../../../chaos/run/beds.ts";
+import { judgeRun } from "../../../../chaos/run/judge-run.ts";
+import { recheckRun } from "../../../../chaos/run/recheck.ts";
 import { runScenario } from "../../../../chaos/run/run.ts";
-import { evidenceOf } from "../../../../chaos/run/verdict/evidence.ts";
-import { judge } from "../../../../chaos/run/verdict/judge.ts";
-import { recheckRun } from "../../../../chaos/run/verdict/recheck.ts";
 import { vmFieldsOf } from "../../../../chaos/uses/cluster/up.ts";
 import { linesOfVm } from "../../../../harness/record/by-vm.ts";
 import { readEvents, readHistory } from "../../../../harness/record/reader.ts";
@@ -87,7 +86,8 @@ await t.test("each VM is checked and reported on its own", async (t) => {
   const stalls = (vm: string) =>
     historyEntries(lines, Infinity, vm).filter(({ what }) => what === "interrupted");
   t.equal(stalls("vm2").length, stalls("vm1").length + 1, "the trace shows one VM's downtime");
-  const judged = (history: Iterable<HistoryLine>) => judge(evidenceOf(plan, [...history], events));
+  const judged = (history: Iterable<HistoryLine>) =>
+    judgeRun(plan, { lines: [...history], events });
   // Pretend that one acknowledged key of vm2 was missing when it was read back.
   const reads = lines.flatMap((it) =>
     it.type === "invoke" && it.f === "read" && it.key === "vm2.p5" ? it.op : [],

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import t from "tap";
 import { planRun } from "../../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../../chaos/plan/scenario.ts";
+import { conditionsOf } from "../../../../chaos/run/identity.ts";
 import {
   type ClusterOptions,
   planOf,
   workloadOfSuite,
 } from "../../../../chaos/run/suite/options.ts";
-import { conditionsOf } from "../../../../chaos/run/verdict/conditions.ts";
 import { compareWithBaseline } from "../../../../chaos/uses/ci/baseline.ts";
 import type { ReporterChoice } from "../../../../chaos/uses/ci/reporter-names.ts";
 import { prepareReports, writeReports } from "../../../../chaos/uses/ci/reporters.ts";

@@ -1,7 +1,7 @@
 /** What Level 3 refuses of a compose guest, and what it blames on the emulator. */
 import t from "tap";
 import { checkExpectations } from "../../../../chaos/run/verdict/expectations.ts";
-import { emulatorTimeIn } from "../../../../harness/check/native/emulator-time.ts";
+import { emulatorTimeIn } from "../../../../harness/check/owners/emulator-time.ts";
 import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { guestOf } from "../../../support/compose-guest.ts";

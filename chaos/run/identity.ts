@@ -1,18 +1,19 @@
 /**
- * Reduces a plan to the conditions of its series (reports/model/series.ts). They are the same for
- * every seed and in every checkout, and they appear in job summaries, so they hold no secret.
+ * The head of a verdict, with the conditions of its series (reports/model/series.ts). Those are the
+ * same for every seed and in every checkout, and they appear in job summaries, so they hold no secret.
  */
 
 import { createHash } from "node:crypto";
 import * as v from "valibot";
-import { usesRealSites } from "../../../harness/record/beds.ts";
-import { cellOf } from "../../../harness/record/cells.ts";
-import { eventsNamed } from "../../../harness/record/events.ts";
-import { canonicalJson } from "../../../harness/record/json.ts";
-import type { RunEvent } from "../../../harness/record/types.ts";
-import { traitsOf } from "../../../harness/workload/traits.ts";
-import type { Plan } from "../../plan/plan.ts";
-import { topologySchema, withGuestDefaults } from "../../plan/topology.ts";
+import { usesRealSites } from "../../harness/record/beds.ts";
+import { cellOf } from "../../harness/record/cells.ts";
+import { eventsNamed } from "../../harness/record/events.ts";
+import { canonicalJson } from "../../harness/record/json.ts";
+import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
+import { traitsOf } from "../../harness/workload/traits.ts";
+import type { Plan } from "../plan/plan.ts";
+import { topologySchema, withGuestDefaults } from "../plan/topology.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -24,6 +25,19 @@ const NO_CONDITIONS: readonly string[] = ["seed", "level", "preferred", "bootDel
 
 /** Between the user's own sites these are measured, so they differ in every run. */
 const MEASURED = { linkDelayMs: undefined, quorumRtt: undefined, assumedRtt: undefined } as const;
+
+type Identity = Pick<
+  VerdictDocument,
+  "schema" | "scenario" | "seed" | "bed" | "level" | "system" | "conditions" | "vary"
+>;
+
+export function identityOf(plan: Plan, events: readonly RunEvent[] = []): Identity {
+  const { schema, scenario, seed, bed, topology, vary } = plan;
+  const { name, level = plan.level } = systemOf(topology);
+  const system = topology.system === undefined ? {} : { system: { name } };
+  const conditions = conditionsOf(plan, events);
+  return { schema, scenario, seed, bed, level, conditions, ...system, ...(vary && { vary }) };
+}
 
 export function conditionsOf(
   plan: Plan,

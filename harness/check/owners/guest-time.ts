@@ -2,11 +2,10 @@
  * Separates a native guest's share of an outage from the hosts'. The check `liveness` bounds the
  * hosts' share. The user bounds the guest's, with the deadline and the gates.
  */
-import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../record/dr.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { nameOf } from "../events.ts";
-import { guestStarts } from "./guest-starts.ts";
+import { guestHostOf, nameOf } from "../events.ts";
+import { guestStarts } from "../native/guest-starts.ts";
 
 export interface GuestState {
   readonly host: string;
@@ -26,11 +25,6 @@ interface Clients {
   readonly hasApplication?: boolean | undefined;
   /** The switches that they use. Default: any. */
   readonly switches?: readonly string[];
-}
-
-/** The host of an event's source, at either site. Null for any other process. */
-export function guestHostOf(source: string): string | null {
-  return source === RECOVERY_SOURCE ? RECOVERY_HOST : nameOf(source, "host");
 }
 
 class Guests {

@@ -3,35 +3,38 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
-import { truncationCheck } from "../../../harness/check/history/check-history.ts";
-import { checkFileSize } from "../../../harness/check/history/size-limit.ts";
-import { phaseStart } from "../../../harness/check/operations.ts";
-import { worstVerdict } from "../../../harness/check/verdict.ts";
-import { canonicalJson } from "../../../harness/record/json.ts";
-import { isFields } from "../../../harness/record/parse.ts";
-import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
-import { RUN_FILES } from "../../../harness/record/run-folder.ts";
-import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
+import { truncationCheck } from "../../harness/check/history/check-history.ts";
+import { checkFileSize } from "../../harness/check/history/size-limit.ts";
+import { phaseStart } from "../../harness/check/operations.ts";
+import { worstVerdict } from "../../harness/check/verdict.ts";
+import { canonicalJson } from "../../harness/record/json.ts";
+import { isFields } from "../../harness/record/parse.ts";
+import { readDocument, readEvents, readHistory } from "../../harness/record/reader.ts";
+import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type {
   CheckResult,
   GateResult,
   Gates,
   VerdictDocument,
-} from "../../../harness/record/types.ts";
-import { checkSchema } from "../../../harness/record/verdict-file.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
-import { hasCapability } from "../../../harness/systems/registry.ts";
-import { clipped } from "../../../reports/model/format.ts";
-import { readDataFile } from "../../plan/data-file.ts";
-import { type Plan, parsePlan } from "../../plan/plan.ts";
-import { rateOf } from "../../plan/rate.ts";
-import { type Evidence, evidenceOf } from "./evidence.ts";
-import { excuseFor } from "./excuses.ts";
-import { factsOf } from "./facts.ts";
-import { judge } from "./judge.ts";
-import type { MissedLimit } from "./misses.ts";
-import { identityOf } from "./system.ts";
-import { judgeUnfinished } from "./unfinished.ts";
+} from "../../harness/record/types.ts";
+import { checkSchema } from "../../harness/record/verdict-file.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { problemsOf } from "../../harness/support/user-module.ts";
+import { hasCapability } from "../../harness/systems/registry.ts";
+import { clipped } from "../../reports/model/format.ts";
+import { readDataFile } from "../plan/data-file.ts";
+import { type Plan, parsePlan } from "../plan/plan.ts";
+import { rateOf } from "../plan/rate.ts";
+import { identityOf } from "./identity.ts";
+import { checkersOf, setupOf } from "./judge-run.ts";
+import { type Evidence, evidenceOf } from "./verdict/evidence.ts";
+import { excuseFor } from "./verdict/excuses.ts";
+import { factsOf } from "./verdict/facts.ts";
+import { judge } from "./verdict/judge.ts";
+import type { MissedLimit } from "./verdict/misses.ts";
+import { type Setup, setupSchema } from "./verdict/setup.ts";
+import { judgeUnfinished } from "./verdict/unfinished.ts";
 
 export interface Recheck extends VerdictDocument {
   /** Null if the run has no stored verdict. */
@@ -47,11 +50,16 @@ export function recheckRun(path: string, given: string): Recheck {
   const historyPath = join(path, RUN_FILES.history);
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
-  const evidence = evidenceOf(plan, history.lines, events.lines);
+  const setup = setupIn(path, plan);
+  const evidence = evidenceOf({ plan, setup, lines: history.lines, events: events.lines });
   const isWhole = hasFinished(evidence, stored.document?.["replay"]) && !stored.isUnfinished;
   const judged = isWhole
-    ? judge(evidence)
-    : judgeUnfinished(plan, evidence, stored.broken === null ? "interrupted" : "broken");
+    ? judge(evidence, checkersOf(plan))
+    : judgeUnfinished(
+        evidence,
+        checkersOf(plan),
+        stored.broken === null ? "interrupted" : "broken",
+      );
   const cut =
     truncationCheck(RUN_FILES.history, history.truncated) ??
     truncationCheck(RUN_FILES.events, events.truncated);
@@ -79,7 +87,8 @@ export function recheckRun(path: string, given: string): Recheck {
 /** What excuses a stored run for a time above a limit. A record that cannot be read excuses nothing. */
 export function excuseInRecord(folder: string, missed: MissedLimit): string | undefined {
   try {
-    return excuseFor(missed, "time", factsOf(evidenceIn(folder)))?.why;
+    const evidence = evidenceIn(folder);
+    return excuseFor(missed, "time", factsOf(evidence, checkersOf(evidence.plan)))?.why;
   } catch (error: unknown) {
     if (error instanceof HarnessError) return undefined;
     throw error;
@@ -94,14 +103,26 @@ export function gatesInRecord(folder: string, limits: Gates): readonly GateResul
   const evidence = evidenceIn(folder);
   const { plan } = evidence;
   const expect = { ...plan.expect, ...limits };
-  return judge({ ...evidence, plan: { ...plan, expect } }).gates ?? [];
+  return judge({ ...evidence, plan: { ...plan, expect } }, checkersOf(plan)).gates ?? [];
 }
 
 function evidenceIn(folder: string): Evidence {
   const plan = planIn(join(folder, RUN_FILES.plan), folder);
   const historyPath = join(folder, RUN_FILES.history);
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
-  return evidenceOf(plan, history.lines, readEvents(join(folder, RUN_FILES.events)).lines);
+  const events = readEvents(join(folder, RUN_FILES.events)).lines;
+  return evidenceOf({ plan, setup: setupIn(folder, plan), lines: history.lines, events });
+}
+
+/** Releases before 0.11.0 stored none, so today's definitions stand in. */
+function setupIn(folder: string, plan: Plan): Setup {
+  const path = join(folder, RUN_FILES.setup);
+  if (!existsSync(path)) return setupOf(plan);
+  const parsed = v.safeParse(setupSchema, readDocument(path));
+  if (parsed.success) return parsed.output;
+  throw new HarnessError("BAD_RECORD", `${path}: ${problemsOf(parsed.issues, "it")}`, {
+    hint: "Delete that file, and the check derives it from the plan.",
+  });
 }
 
 /** Adds the result of a suite's own assertions, if it is known. */
