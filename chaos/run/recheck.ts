@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { truncationCheck } from "../../harness/check/history/check-history.ts";
 import { checkFileSize } from "../../harness/check/history/size-limit.ts";
 import { phaseStart } from "../../harness/check/operations.ts";
+import { timelineOf } from "../../harness/check/owners/owners.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { isFields } from "../../harness/record/parse.ts";
@@ -88,7 +89,8 @@ export function recheckRun(path: string, given: string): Recheck {
 export function excuseInRecord(folder: string, missed: MissedLimit): string | undefined {
   try {
     const evidence = evidenceIn(folder);
-    return excuseFor(missed, "time", factsOf(evidence, checkersOf(evidence.plan)))?.why;
+    const facts = factsOf(evidence, checkersOf(evidence.plan));
+    return excuseFor(missed, "time", { ...facts, timeline: timelineOf(facts) })?.why;
   } catch (error: unknown) {
     if (error instanceof HarnessError) return undefined;
     throw error;

@@ -11,7 +11,7 @@ import { isModulePath } from "../../harness/support/user-module.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { findWorkload } from "../../harness/workload/registry.ts";
 import type { Plan } from "../plan/plan.ts";
-import { resultOf } from "./verdict/workload.ts";
+import { inputOf } from "./verdict/workload.ts";
 
 /** Runs those of `checkers` that the plan names, and returns their results as events. */
 export function runCustomCheckers(
@@ -61,7 +61,10 @@ export function runWorkloadCheckers(
         operations: allOperationsOf(vm === undefined ? lines : [...linesOfVm(lines, vm)]),
         events: events.filter((event) => vm === undefined || concerns(event, vm)),
       });
-      const { name, verdict, why } = resultOf(checker, plan, seen);
+      const { name, verdict, why } = runChecker(
+        checker,
+        inputOf(plan, seen.operations, seen.events),
+      );
       return { ...head, name, verdict, why, ...(vm === undefined ? {} : { vm }) };
     }),
   );

@@ -52,6 +52,16 @@ export interface AskedNode {
 /** What a checker returns: a verdict and its reason. */
 export type Finding = Pick<CheckResult, "verdict" | "why" | "cycle">;
 
+/** A built-in checker's result, with what the judge needs in order to weigh an excuse. */
+export interface RawResult extends CheckResult {
+  /** Names the kind of failure, if an excuse fits only that kind. */
+  readonly part?: "interruption" | "unserved" | "steadiness";
+  /** How far that part missed its limit, in the limit's unit. */
+  readonly excess?: number;
+  /** A failure that holds for some errors of the sites' clocks, and not for others. */
+  readonly hingesOnClocks?: string;
+}
+
 /** A built-in checker: an entry of a registry that `judge` runs for each VM. */
 export interface RunChecker<Facts> {
   readonly name: string;

@@ -5,7 +5,7 @@
  * estimates' errors.
  */
 import { eventsNamed } from "../record/events.ts";
-import type { CheckResult, RunEvent } from "../record/types.ts";
+import type { RunEvent } from "../record/types.ts";
 import { numberField, textField } from "./events.ts";
 
 /** NTP slews a clock by at most this share. It stands in for a missing second estimate. */
@@ -59,16 +59,4 @@ function shifted(event: RunEvent, shiftOf: (node: string) => number): RunEvent {
     return [name, value + shiftOf(node)];
   });
   return Object.fromEntries(fields) as RunEvent;
-}
-
-/** The result, or `unknown` if one of `atExtremes` has another verdict. */
-export function unlessClocksDecide(
-  result: CheckResult,
-  atExtremes: readonly CheckResult[],
-): CheckResult {
-  const other = atExtremes.find(({ verdict }) => verdict !== result.verdict);
-  if (other === undefined || result.verdict === "unknown") return result;
-  const finding = result.verdict === "fail" ? result : other;
-  const why = `the sites' clocks are not known well enough to tell whether ${finding.why}`;
-  return { name: result.name, verdict: "unknown", why };
 }

@@ -47,7 +47,8 @@ export function splitSkipped(
 ): Pick<VerdictDocument, "checks" | "notJudged"> {
   const checks = all.filter(({ isSkipped }) => isSkipped !== true);
   const skipped = all.flatMap(({ name, why, isSkipped }) => (isSkipped ? { name, why } : []));
-  return skipped.length === 0 ? { checks } : { checks, notJudged: skipped };
+  const distinct = new Map(skipped.map((it) => [`${it.name} ${it.why}`, it]));
+  return skipped.length === 0 ? { checks } : { checks, notJudged: [...distinct.values()] };
 }
 
 /** A checker's figures. If it threw, they are null and the check is `unknown` with the error. */

@@ -1,7 +1,4 @@
-/**
- * Explains a failed durability or linearizability check of an external server. `withCause` appends
- * the lost writes or stale reads to the check's message, with their likely cause if there is one.
- */
+/** Explanations of a failure: the likely cause of lost writes or stale reads, and a healed fault. */
 import { describeIncidents } from "../../../harness/check/causes/describe.ts";
 import type { FaultPeriod, Incident } from "../../../harness/check/causes/incidents.ts";
 import { lossesIn } from "../../../harness/check/causes/losses.ts";
@@ -13,33 +10,28 @@ import { damagesData, faultOf } from "../../faults/registry.ts";
 import { nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
-type Seen = Evidence & { readonly operations: readonly Operation[] };
+type Seen = Evidence & { readonly operations?: readonly Operation[] };
 
-export function withCause(check: CheckResult, seen: Seen): CheckResult {
-  if (check.verdict !== "fail" || !seen.setup.isServer) return check;
-  const cause = describeIncidents(incidentsOf(check.name, seen));
-  return cause === "" ? check : { ...check, why: `${check.why}. ${cause}` };
+/** For an external server, the lost writes or stale reads, with their cause if there is one. */
+export function likelyCause({ name, verdict }: CheckResult, seen: Seen): string {
+  const isExplained = verdict === "fail" && seen.setup.isServer;
+  return isExplained ? describeIncidents(incidentsOf(name, seen)) : "";
 }
 
-/** Adds to a missed recovery that its fault was over, where a reader might doubt that. */
-export function withHeal(
-  check: CheckResult,
-  { injected, events, watchedTo }: Evidence,
-): CheckResult {
+/** Says of a missed recovery that its fault was over, where a reader might doubt that. */
+export function healNote({ injected, events, watchedTo }: Evidence): string | undefined {
   const last = injected.at(-1);
-  if (last === undefined || watchedTo === null) return check;
-  const fault = nameOfStep(last.step);
-  const state = faultOf(fault)?.healed?.(last.step);
-  const forUs = watchedTo - healedAt({ ...last, fault }, events);
-  if (state === undefined || forUs <= 0) return check;
-  const why = `${check.why}; ${last.target} ${state} for the last ${(forUs / 1e6).toFixed(1)} s`;
-  return { ...check, why };
+  if (last === undefined || watchedTo === null) return undefined;
+  const state = faultOf(last.name)?.healed?.(last.step);
+  const forUs = watchedTo - healedAt({ ...last, fault: last.name }, events);
+  if (state === undefined || forUs <= 0) return undefined;
+  return `${last.target} ${state} for the last ${(forUs / 1e6).toFixed(1)} s`;
 }
 
 /** A lost write also makes reads stale, so those count only where nothing was lost. */
 export function incidentsOf(check: string, seen: Seen): readonly Incident[] {
   if (check !== "durability" && check !== "linearizability") return [];
-  const { injected, events, operations } = seen;
+  const { injected, events, operations = [] } = seen;
   const faults = injected.map(({ step, target, at }): FaultPeriod => {
     const instant = { fault: nameOfStep(step), target, at };
     const isWide = /, | and /.test(target) || hasOneNode(seen);

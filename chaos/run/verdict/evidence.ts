@@ -5,13 +5,14 @@
 
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../../harness/check/events.ts";
+import type { TimedStep } from "../../../harness/check/owners/record.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { ProcessExit, SiteName } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { nameOfStep } from "../../plan/steps.ts";
+import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { InjectedFault } from "../timeline/injections.ts";
 import type { MissedStep } from "../timeline/timeline.ts";
 import type { Setup } from "./setup.ts";
@@ -32,12 +33,9 @@ export interface Recorded extends Seen {
   readonly setup: Setup;
 }
 
-export interface TakenStep extends InjectedFault {
-  /** Its fault or operator command. */
-  readonly name: string;
+export interface TakenStep extends InjectedFault, TimedStep {
   /** The host or other part that its target names. */
   readonly on: string;
-  /** The site that it took away from its clients. */
   readonly takenSite: SiteName | null;
 }
 
@@ -150,7 +148,9 @@ function takenStepOf(injected: InjectedFault, { topology }: Setup): TakenStep {
   const [on = target] = target.split(" (");
   const strands = topology.hosts.includes(on) ? faultOf(name)?.strands : undefined;
   const takenSite = strands?.({ ...step, on }, { topology, resolve: () => on }) ?? null;
-  return { ...injected, name, on, takenSite };
+  const isIdle = isFaultStep(step) && injected.proof?.hasBitten === false;
+  const isLasting = isFaultStep(step) && step.forMs === null;
+  return { ...injected, name, on, isIdle, isLasting, takenSite };
 }
 
 function proofOf(event: StoredEvent<"proof"> | undefined): Proof | null {

@@ -1,8 +1,9 @@
 /**
  * Checks a scenario's `expect` section against the run's record: the number of boots, the alerts,
- * the kind of resync and so on. `checkExpectations` combines them into the check `expectations`.
+ * the kind of resync and so on. `sumUpExpectations` combines them into one check.
  */
 
+import type { RawResult } from "../../../harness/check/checker.ts";
 import { isAnnouncement, resetsIn } from "../../../harness/check/events.ts";
 import { firstReturnAfter } from "../../../harness/check/recovery/redundancy-reports.ts";
 import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
@@ -32,21 +33,17 @@ export interface ExpectationInput {
   readonly events: readonly RunEvent[];
   readonly faults: readonly SeenFault[];
   readonly recovery: readonly Recovery[];
-  /** The longest gap before the first fault, which measures machine noise. 0 in `sim`. */
-  readonly calmGapMs: number;
   /** Client operations by outcome. */
   readonly operations: VerdictDocument["operations"];
-  /** How many of them an emulator has made fail. */
-  readonly emulator?: { readonly failures: number; readonly why: string } | undefined;
 }
 
 /** Fields of `expect` that other checks cover. */
 const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage", "violations"];
 
-type Found = Pick<CheckResult, "verdict" | "why" | "concern" | "excuse">;
+type Found = Omit<RawResult, "name">;
 
-/** Empty: the scenario expects nothing. */
-export function checkExpectations(input: ExpectationInput): readonly CheckResult[] {
+/** One result for each expectation, so that an excuse for one does not hide another. */
+export function checkExpectations(input: ExpectationInput): readonly RawResult[] {
   const { expect, faults } = input;
   if (Object.keys(expect).every((field) => GATE_FIELDS.includes(field))) return [];
   const name = "expectations";
@@ -77,14 +74,19 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
     ...idle,
     ...instants,
   ];
-  // The failure that is hardest to excuse stands for all.
-  const failed = found.filter(isFailed).map((one): Found => ({ concern: "outcome", ...one }));
-  const [gravest] = CONCERNS.flatMap((wanted) =>
-    failed.filter(({ concern }) => concern === wanted),
-  );
-  const worst = gravest ?? found.find(isDoubtful);
-  if (worst !== undefined) return [{ name, ...worst }];
-  return [{ name, verdict: "pass", why: found.map(({ why }) => why).join("; ") }];
+  if (found.length === 0) return [{ name, verdict: "pass", why: "" }];
+  return found.map((one) => ({ name, ...(isFailed(one) && { concern: "outcome" }), ...one }));
+}
+
+/** The failure that is hardest to excuse stands for all. */
+export function sumUpExpectations(parts: readonly CheckResult[]): readonly CheckResult[] {
+  const ranked = CONCERNS.flatMap((wanted) => parts.filter(({ concern }) => concern === wanted));
+  const worst = ranked.find(isFailed) ?? [...ranked, ...parts].find(isDoubtful);
+  if (worst !== undefined) return [worst];
+  const why = parts.map((part) => part.why).join("; ");
+  return parts
+    .slice(0, 1)
+    .map((first) => (first.isSkipped ? first : { name: first.name, verdict: "pass", why }));
 }
 
 /** Excludes the teardown, in which the host that is killed last may go standalone. */
@@ -128,25 +130,11 @@ function aloneIn(events: readonly RunEvent[]): number {
   return new Set(alone.map(({ source }) => source)).size;
 }
 
-function judgeUnserved({ expect, operations, emulator }: ExpectationInput): Found[] {
-  const judgeWithout = (excused: number): Found[] =>
-    count(
-      "failed or indeterminate operations",
-      expect.unserved,
-      () => operations.fail + operations.info - excused,
-    );
-  const found = judgeWithout(0);
-  if (
-    emulator === undefined ||
-    !found.some(isFailed) ||
-    judgeWithout(emulator.failures).some(isFailed)
-  )
-    return found;
-  return found.map(({ why }) => ({
-    verdict: "unknown",
-    excuse: "starved",
-    why: `${why}; ${emulator.why}`,
-  }));
+function judgeUnserved({ expect: { unserved }, operations }: ExpectationInput): Found[] {
+  const failed = operations.fail + operations.info;
+  const excess = failed - (typeof unserved === "object" ? unserved.max : (unserved ?? 0));
+  const found = count("failed or indeterminate operations", unserved, () => failed);
+  return found.map((one) => ({ ...one, part: "unserved", excess }));
 }
 
 function checkAlert(events: readonly RunEvent[], code: string, from: Micros): Found {
@@ -167,16 +155,10 @@ function judgeMismatches(expected: Expectations["boots"], events: readonly RunEv
   return count("lockstep mismatches", expected, () => seen).map((found) => ({ ...found, concern }));
 }
 
-/** The stages of a failover: detect, arbitrate, boot, serve. */
-const STAGES = 4;
-
-/** Unlike a gate, this limit lets each stage be as late as a reply was in the baseline. */
-function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: number): Found {
+function judgeInterruption({ recovery }: ExpectationInput, limitMs: number): Found {
   const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
   if (verdict !== "fail") return { verdict, why };
-  if ((value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why, concern: "time" };
-  const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
-  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
+  return { verdict, why, concern: "time", part: "interruption", excess: (value ?? 0) - limitMs };
 }
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {

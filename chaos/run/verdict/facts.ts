@@ -6,10 +6,14 @@
 
 import * as v from "valibot";
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
-import { checkWrites } from "../../../harness/check/durability/read-back.ts";
+import {
+  type AcknowledgedWrite,
+  checkWrites,
+} from "../../../harness/check/durability/read-back.ts";
 import { healedAt } from "../../../harness/check/events.ts";
 import {
   type AnyOperation,
+  allOperationsOf,
   countOperations,
   isKeyValue,
   type Operation,
@@ -32,7 +36,7 @@ import { scopeOfCommand } from "../../faults/vm-target.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
 import { effectOf } from "./fault-effects.ts";
 import type { OwnCheckers } from "./setup.ts";
-import { accountedWrites, readOperations } from "./workload.ts";
+import { checkSystem } from "./system.ts";
 
 /** The part of a verdict that comes from the record. */
 export type Judged = Omit<
@@ -42,6 +46,8 @@ export type Judged = Omit<
 
 export interface Facts extends Evidence, RunFacts {
   readonly checkers: OwnCheckers;
+  /** What the guest's and the system's `check` found. */
+  readonly ofSystem: ReturnType<typeof checkSystem>;
   readonly all: readonly AnyOperation[];
   /** The key-value operations. */
   readonly operations: readonly Operation[];
@@ -101,6 +107,7 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
   return {
     ...evidence,
     checkers,
+    ofSystem: checkSystem(evidence, checkers, operations, surviving),
     all,
     operations,
     surviving,
@@ -125,6 +132,36 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
       }),
     },
   };
+}
+
+/** A history that cannot be read has no operations, and a check that says why. */
+function readOperations(lines: Evidence["lines"]): {
+  readonly all: readonly AnyOperation[];
+  readonly problems: readonly CheckResult[];
+} {
+  const { figures, check } = guardChecker("history", () => {
+    return {
+      all: allOperationsOf(lines),
+      check: { name: "history", verdict: "pass", why: "" } as const,
+    };
+  });
+  return figures === null ? { all: [], problems: [check] } : { all: figures.all, problems: [] };
+}
+
+/**
+ * The writes that the durability check must account for. That check requires half of them to be
+ * checkable by the final reads, which the default workloads ensure. A user-chosen or random load
+ * may overwrite keys as often as it likes: linearizability covers those writes.
+ */
+function accountedWrites(
+  { plan, setup }: Evidence,
+  writes: readonly AcknowledgedWrite[],
+): readonly AcknowledgedWrite[] {
+  const { spec } = plan.workload;
+  if ((spec.workload ?? spec.rate) === undefined && !setup.isRandomOnServer) return writes;
+  return writes.filter(
+    ({ operation, outcome }) => operation.role === "probe" || outcome.kind !== "unchecked",
+  );
 }
 
 function ownCallsIn({ events }: Evidence): Pick<Judged, "ownCalls"> {

@@ -68,9 +68,13 @@ export function gatesOfRun(
 }
 
 /** The check `gates`; empty if the run has none. */
-export function checkGates(results: readonly GateResult[]): readonly CheckResult[] {
+export function checkGates(
+  results: readonly GateResult[],
+  whyNot?: string,
+): readonly CheckResult[] {
   if (results.length === 0) return [];
   const name = "gates";
+  if (whyNot !== undefined) return [notJudged(name, whyNot)];
   const checks = results.map(({ verdict, why }): CheckResult => {
     return { name, verdict: verdict === "exempt" ? "pass" : verdict, why };
   });

@@ -1,41 +1,40 @@
 /**
  * Computes a run's verdict. `judge` runs every checker of `registry.ts` on each VM's part of the
- * record, and merges the results.
+ * record, passes the results through `pipeline.ts`, and merges them.
  */
 
-import { concernOf, isAboutRecovery } from "../../../harness/check/concerns.ts";
 import { markUnchecked } from "../../../harness/check/loss.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { timelineOf } from "../../../harness/check/owners/owners.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
 import { quotesOf } from "../../../harness/check/quotes.ts";
 import { countFalseFailovers } from "../../../harness/check/recovery/false-failovers.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { withHeal } from "./causes.ts";
-import { starvationIn } from "./disturbances.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
-import { excused } from "./excuses.ts";
+import { sumUpExpectations } from "./expectations.ts";
 import { factsOf, type Judged } from "./facts.ts";
-import { withLateGuest } from "./late-guest.ts";
-import { allowForLostNode } from "./lost-node.ts";
-import { checkersFor, gatesOf } from "./registry.ts";
+import { checkGates, gatesOfRun } from "./gates.ts";
+import { isStuck, settle, settleGate } from "./pipeline.ts";
+import { checkersFor } from "./registry.ts";
 import type { OwnCheckers, Setup } from "./setup.ts";
-import { allowForStop } from "./stopped.ts";
+import { figuresUntil, STOPPED, violationIn } from "./stopped.ts";
 import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
 
 export function judge(evidence: Evidence, checkers: OwnCheckers): Judged {
-  const starved = starvationIn(evidence)?.why ?? null;
   const measured = { ...judgeByVm(evidence, checkers), ...falseFailoversIn(evidence) };
-  const judged = markUnchecked(allowForStop(measured, evidence));
-  const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
+  const violation = violationIn(evidence);
+  const judged = markUnchecked(violation ? figuresUntil(violation, measured) : measured);
+  const [shortage] = eventsNamed(evidence.events, "starved");
+  const starved = shortage && { starved: `the machine was starved: ${shortage.why}` };
+  const whole = { ...judged, ...splitSkipped(judged.checks), ...starved };
   if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
-  const stuck = whole.checks.find((check) => isAboutRecovery(check) && check.verdict === "fail");
-  const checks = whole.checks.map((check) => (check === stuck ? withHeal(check, evidence) : check));
-  return { ...whole, checks, ...quotesOf(evidence, stuck !== undefined) };
+  return { ...whole, ...quotesOf(evidence, whole.checks.some(isStuck)) };
 }
 
 function falseFailoversIn(evidence: Evidence): Pick<Judged, "falseFailovers"> {
@@ -49,21 +48,21 @@ function falseFailoversIn(evidence: Evidence): Pick<Judged, "falseFailovers"> {
 
 function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
   const facts = factsOf(evidence, checkers);
-  const { checks: ofSystem, ...system } = checkSystem(
-    evidence,
-    checkers,
-    facts.operations,
-    facts.surviving,
+  const { checks: _, ...system } = facts.ofSystem;
+  const run = { ...facts, timeline: timelineOf(facts) };
+  const entries = checkersFor(facts);
+  const findings = entries.flatMap(({ name: checker, check }) =>
+    runGuarded(checker, () => check(facts)).map((result) => ({ checker, result })),
   );
-  const checks: CheckResult[] = [];
-  for (const it of checkersFor(facts))
-    checks.push(
-      ...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks }))
-        .map((check) => allowForLostNode(check, facts.events))
-        .map((check) => withLateGuest(check, checks, facts))
-        .map((check) => excused(check, concernOf(check), facts)),
-    );
-  const gates = gatesOf(facts, checks);
+  const settled = settle(findings, run);
+  const figures = { ...facts.figures, checks: settled.map(({ result }) => result) };
+  const limits = gatesOfRun(facts.plan, figures, facts.setup.level);
+  const gates = limits.map((gate) => settleGate(gate, run));
+  const checks = entries.flatMap(({ name }) => {
+    const results = settled.flatMap(({ checker, result }) => (checker === name ? result : []));
+    if (name !== "expectations") return results;
+    return [...sumUpExpectations(results), ...checkGates(gates, violationIn(facts) && STOPPED)];
+  });
   return {
     ...system,
     ...facts.figures,
@@ -92,7 +91,9 @@ function judgeByVm(evidence: Evidence, checkers: OwnCheckers): Judged {
   const checks = mergeChecks(parts);
   const isReadable = checks.every(({ name }) => name !== "history");
   const own = checkSystem(evidence, checkers, isReadable ? operationsOf(lines) : []);
-  const ofSystem = own.checks.map((check) => excused(check, concernOf(check), evidence));
+  const findings = own.checks.map((result) => ({ checker: "system", result }));
+  const settled = settle(findings, { ...evidence, timeline: timelineOf(evidence) });
+  const ofSystem = settled.map(({ result }) => result);
   return {
     ...worstOf(parts),
     ...totalsOf(parts),

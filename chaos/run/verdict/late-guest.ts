@@ -1,23 +1,17 @@
-/** Adds to a missed recovery what a native guest was doing when the wait ended. */
+/** Explains a missed recovery by what a native guest was doing when the wait ended. */
 import { guestHostOf } from "../../../harness/check/events.ts";
 import { type GuestState, guestStateAt } from "../../../harness/check/owners/guest-time.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
-import type { CheckResult, Micros } from "../../../harness/record/types.ts";
+import type { Micros } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import type { Evidence } from "./evidence.ts";
 
-/** @param earlier the results before this one; only the first missed recovery is explained */
-export function withLateGuest(
-  check: CheckResult,
-  earlier: readonly CheckResult[],
-  evidence: Evidence,
-): CheckResult {
+export function lateGuestNote(evidence: Evidence): string | undefined {
   const { plan, setup, events, injected, watchedTo } = evidence;
-  if (!isMissedRecovery(check) || earlier.some(isMissedRecovery) || watchedTo === null)
-    return check;
+  if (watchedTo === null) return undefined;
   const state = guestStateAt(events, watchedTo);
-  if (state === undefined) return check;
+  if (state === undefined) return undefined;
   const { host, phase, since } = state;
   const name = eventsNamed(events, "guest")[0]?.name;
   const span = `${((watchedTo - since) / 1e6).toFixed(1)} s`;
@@ -28,12 +22,7 @@ export function withLateGuest(
   const doing = phase === "starting" ? `was still starting on host ${host} after ${span}` : serving;
   const finding = escapeControls(`${name} ${doing}${quoteOf(state, events, watchedTo)}`);
   const advice = `To wait longer than ${(plan.deadlineMs + setup.startMs) / 1_000} s, raise --deadline`;
-  return { ...check, why: `${check.why}; ${finding}. ${advice}` };
-}
-
-function isMissedRecovery({ name, verdict, excuse, concern }: CheckResult): boolean {
-  const hasFailed = verdict === "fail" || excuse !== undefined;
-  return hasFailed && concern !== "data" && (name === "recovery" || name === "convergence");
+  return `${finding}. ${advice}`;
 }
 
 function quoteOf(

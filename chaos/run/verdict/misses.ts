@@ -1,7 +1,8 @@
-/** Places a failure in time, so that excuses.ts can hold a disturbance against it. */
+/** Places a failure in time, so that excuses.ts can hold a cause's spans against it. */
 
 import { isAboutOutage } from "../../../harness/check/concerns.ts";
 import { faultsOf } from "../../../harness/check/events.ts";
+import type { Span, Timeline } from "../../../harness/check/owners/owners.ts";
 import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
 import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
@@ -13,7 +14,10 @@ import type { Evidence } from "./evidence.ts";
 import type { Facts } from "./facts.ts";
 import { compareTime } from "./gates.ts";
 
-export type Measured = Evidence & Partial<Pick<Facts, "figures" | "operations">>;
+/** The facts are absent for the checks that cover several VMs at once. */
+export interface Measured extends Evidence, Partial<Pick<Facts, "figures" | "all" | "operations">> {
+  readonly timeline: Timeline;
+}
 
 /** The period in which a failure arose, and how much of it a disturbance must account for. */
 export interface Miss extends Gap {
@@ -23,6 +27,22 @@ export interface Miss extends Gap {
 export interface MissedLimit extends Pick<GateResult, "gate" | "value" | "limit"> {
   /** The value is a median, which only a disturbance of most of the time can move. */
   readonly isMedian?: boolean;
+}
+
+/** Whether the spans take up as much of the miss's period as was missed by, or all of it. */
+export function accountsFor(spans: readonly Span[], { from, to, excessUs }: Miss): boolean {
+  const inside = spans
+    .filter((span) => span.from < to && span.to > from)
+    .sort((left, right) => left.from - right.from);
+  let coveredUs = 0;
+  let reached = from;
+  for (const span of inside) {
+    const end = Math.min(span.to, to);
+    if (end <= reached) continue;
+    coveredUs += (span.share ?? 1) * (end - Math.max(span.from, reached));
+    reached = end;
+  }
+  return inside.length > 0 && coveredUs >= Math.min(excessUs, to - from);
 }
 
 /** Never empty. */

@@ -1,56 +1,34 @@
 /**
  * Lists every checker of a run, in the order in which the verdict shows them. `checkersFor` inserts
  * the checkers of the system under test. Only those with `isSafety` apply to an unfinished run.
+ * No checker sees another's result.
  */
 
 import type { RunChecker } from "../../../harness/check/checker.ts";
-import { GATE_CONCERNS, ofUser } from "../../../harness/check/concerns.ts";
+import { ofUser } from "../../../harness/check/concerns.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
 import { runGuarded } from "../../../harness/check/verdict.ts";
-import type { CheckResult, GateResult, RunEvent } from "../../../harness/record/types.ts";
+import type { CheckResult, RunEvent } from "../../../harness/record/types.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { withCause } from "./causes.ts";
-import { emulatorIn } from "./disturbances.ts";
-import { excused } from "./excuses.ts";
 import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
-import { checkGates, checkOwnCalls, gatesOfRun } from "./gates.ts";
+import { checkOwnCalls } from "./gates.ts";
 import { checkProcesses } from "./processes.ts";
 import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
-import { checkWorkload, isUndeclined, unlessWithoutData, withoutGivenUp } from "./workload.ts";
+import { violationIn } from "./stopped.ts";
+import { checkIds, checkWorkload, isUndeclined } from "./workload.ts";
 
-export interface CheckInput extends Facts {
-  /** The results of the checkers before this one. */
-  readonly earlier: readonly CheckResult[];
-  /** The results of the guest's and the system's `check`. */
-  readonly ofSystem: readonly CheckResult[];
-}
-
-const REGISTRY: readonly RunChecker<CheckInput>[] = [
+const REGISTRY: readonly RunChecker<Facts>[] = [
   { name: "selected", isSafety: true, check: checkSelected },
   { name: "violation", check: checkUnselectedViolation },
-  { name: "system", isSafety: true, check: ({ ofSystem }) => ofSystem },
-  {
-    name: "workload",
-    isSafety: true,
-    check: ({ plan, setup, checkers, all, events, own }) =>
-      checkWorkload(
-        { plan, setup, checkers },
-        { operations: withoutGivenUp(all, own?.surviving), events },
-        own?.durabilityBySide !== undefined,
-      ),
-  },
-  {
-    name: "custom",
-    check: ({ plan, events }) =>
-      customChecksIn(plan, events).map((check) =>
-        expectingViolation(check, plan.expect.violations),
-      ),
-  },
+  { name: "system", isSafety: true, check: ({ ofSystem }) => ofSystem.checks },
+  { name: "request-file", isSafety: true, check: checkIds },
+  { name: "workload", isSafety: true, check: checkWorkload },
+  { name: "custom", check: ({ plan, events }) => customChecksIn(plan, events) },
   {
     name: "divergence-at-end",
     check: ({ plan, auditAtEnd }) =>
@@ -58,22 +36,11 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   },
   {
     name: "expectations",
-    check: (facts) => {
-      const { plan, events, injected, figures, calmGapMs, all } = facts;
+    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, all }) => {
       const operations = countOperations(all.filter(isUndeclined));
-      return checkExpectations({
-        bed: plan.bed,
-        expect: plan.expect,
-        events,
-        faults: injected,
-        recovery: figures.recovery,
-        emulator: emulatorIn(facts),
-        calmGapMs,
-        operations,
-      });
+      return checkExpectations({ bed, expect, events, faults: injected, recovery, operations });
     },
   },
-  { name: "gates", check: (facts) => checkGates(gatesOf(facts, facts.earlier)) },
   { name: "own-calls", check: ({ figures }) => checkOwnCalls(figures) },
   { name: "history", check: ({ problems }) => problems },
   { name: "replies", isSafety: true, check: ({ lines }) => checkReplies(lines) },
@@ -89,7 +56,7 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
 ];
 
 /** The registry with the system's checkers in their places, and only safety ones if unfinished. */
-export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<CheckInput>[] {
+export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<Facts>[] {
   const added = (own?.checkers ?? []).map((checker) => ({
     ...checker,
     check: () => checker.check(),
@@ -105,56 +72,23 @@ export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<C
   ].filter(({ isSafety }) => !isUnfinished || isSafety === true);
 }
 
-export function gatesOf(facts: Facts, checks: readonly CheckResult[]): readonly GateResult[] {
-  const gates = gatesOfRun(facts.plan, { ...facts.figures, checks }, facts.setup.level);
-  return gates.map((gate) => excused(gate, GATE_CONCERNS[gate.gate], facts));
-}
-
 /** Runs the selectable checkers that the plan names. */
 function checkSelected(facts: Facts): readonly CheckResult[] {
   const { plan, own, isUnfinished } = facts;
-  const seen = { operations: facts.all, events: facts.events };
   return plan.checks
     .flatMap((name) => checkerOf(name) ?? [])
     .filter(({ isSafety }) => !isUnfinished || isSafety === true)
     .flatMap(({ name, check: shared }) => {
       const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
       const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
-      return runGuarded(name, check).map((check) =>
-        withCause(unlessWithoutData(facts, seen, { ...check, name }), facts),
-      );
-    })
-    .flatMap((found) => {
-      const { violations = [] } = plan.expect;
-      // An expected violation may have been still to come.
-      const isEarly = isUnfinished && found.verdict === "pass" && violations.includes(found.name);
-      return isEarly ? found : expectingViolation(found, violations);
+      return runGuarded(name, check).map((result) => ({ ...result, name }));
     });
 }
 
 /** A broken invariant stops the simulator, so it counts even if the plan does not select them. */
 function checkUnselectedViolation({ plan, events }: Facts): readonly CheckResult[] {
-  const isBroken = events.some(
-    ({ source, what }) => source === "invariant" && what === "violation",
-  );
+  const isBroken = violationIn({ events }) !== undefined;
   return isBroken && !plan.checks.includes("invariants") ? [checkInvariants(events)] : [];
-}
-
-/** Inverts a check that `expect.violations` names. An `unknown` one stays so: it showed nothing. */
-export function expectingViolation(
-  check: CheckResult,
-  expected: readonly string[] = [],
-): CheckResult {
-  const { name, verdict, why } = check;
-  if (!expected.includes(name) || verdict === "unknown") return check;
-  return verdict === "fail"
-    ? { name, verdict: "pass", code: "violated-as-expected", why: `violated as expected: ${why}` }
-    : {
-        name,
-        verdict: "fail",
-        concern: "outcome",
-        why: `a violation was expected, but the check held: ${why}`,
-      };
 }
 
 const VERDICTS = ["pass", "fail", "unknown"] as const;

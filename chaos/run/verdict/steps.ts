@@ -2,6 +2,7 @@
  * Checks that a plan's steps ran and took effect, and that the system converged after them. A
  * random plan (`swarm`) may skip steps, and its faults need not take effect.
  */
+import type { RawResult } from "../../../harness/check/checker.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
@@ -86,14 +87,19 @@ function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean 
   return invokedAt <= at && (end.kind === "info" || end.at > at);
 }
 
-export function checkConvergence(evidence: Evidence): CheckResult {
+export function checkConvergence(evidence: Evidence): RawResult {
   const { plan, setup, injected, missed, convergedAt, events } = evidence;
   const name = "convergence";
-  if (evidence.isBeyondPromises) {
-    const why =
-      "the system did not recover from overlapping faults, which it does not promise to survive. In the adapter, `tolerates: { overlap: true }` makes this a failure, and `false` leaves such faults out";
-    return { name, verdict: "unknown", why };
-  }
+  // Nothing restarts a node that exited by itself, so the run stopped waiting.
+  const { exited } = eventsNamed(events, "not-reached")[0] ?? {};
+  const failure = (why: string): CheckResult => ({
+    name,
+    verdict: "fail",
+    why:
+      exited === undefined
+        ? why
+        : `${exited} exited by itself, so the run ended without redundancy`,
+  });
   const { converge, budget } = plan;
   const deadlineMs = plan.deadlineMs + setup.startMs;
   const when = missed?.step.when ?? null;
@@ -103,7 +109,7 @@ export function checkConvergence(evidence: Evidence): CheckResult {
       setup.isRandomOnServer && last !== undefined
         ? `no recovery after ${nameOfStep(last.step)} of ${last.target} (step ${missed.number - 1}), with every fault healed; --deadline sets the wait`
         : `step ${describeMissed(missed)}`;
-    return { name, verdict: "fail", why };
+    return failure(why);
   }
   if (injected.length === 0 && !plan.swarm) {
     return { name, verdict: "unknown", why: "no fault was injected" };
@@ -118,17 +124,17 @@ export function checkConvergence(evidence: Evidence): CheckResult {
     const why = usesServices(plan.bed)
       ? `no recovery ${within} (${hosts})`
       : `no ${converge} ${within}`;
-    return { name, verdict: "fail", why };
+    return failure(why);
   }
   const { lateAfterMs: lateMs, isUnsteady } = eventsNamed(events, "converged")[0] ?? {};
   if (isUnsteady === true) {
     const why = `requests were not served steadily within ${deadlineMs / 1_000} s of the last fault`;
-    return { name, verdict: "fail", why };
+    return { ...failure(why), part: "steadiness" };
   }
   if (lateMs !== undefined) {
     const advice = `to allow that, give --deadline ${Math.ceil((1.25 * lateMs) / 1_000)}s`;
     const why = `recovered ${(lateMs / 1_000).toFixed(1)} s after the last fault, but the deadline is ${deadlineMs / 1_000} s; ${advice}`;
-    return { name, verdict: "fail", code: "recovered-late", why };
+    return { ...failure(why), code: "recovered-late" };
   }
   const span = ((convergedAt - last) / 1_000).toFixed(0);
   const state = usesServices(plan.bed) ? "recovered" : converge;

@@ -1,27 +1,23 @@
 /**
- * The verdict of a simulation that a violated invariant has stopped. The clock stops with it,
- * so no service recovers and nothing is read back. That is no finding of the other checks.
+ * A violated invariant stops a simulation and its clock, so no service recovers and nothing is read
+ * back. That is no finding of the other checks, and leaves most figures unmeasured.
  */
-import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
+import type { RunEvent } from "../../../harness/record/types.ts";
 import type { Evidence } from "./evidence.ts";
 import { type Judged, NOTHING_JUDGED } from "./facts.ts";
 
-const STOPPED = "the simulation stopped at the violation";
-const VIOLATED = "invariants";
+export const STOPPED = "the simulation stopped at the violation";
 
-/** Keeps the violation, and drops the results and figures that need the rest of the run. */
-export function allowForStop(judged: Judged, { events }: Evidence): Judged {
-  const violation = events.find(
-    ({ source, what }) => source === "invariant" && what === "violation",
-  );
-  if (violation === undefined) return judged;
-  const others = new Set(judged.checks.map(({ name }) => name).filter((name) => name !== VIOLATED));
-  const checks = [
-    ...judged.checks.filter(({ name }) => name === VIOLATED),
-    ...[...others].map((name) => notJudged(name, STOPPED)),
-  ];
-  const verdict = composeVerdict(checks);
-  const { operations, divergence, system, gates, vms } = judged;
+export function violationIn({
+  events,
+  eventsOfAllVms = events,
+}: Pick<Evidence, "events" | "eventsOfAllVms">): RunEvent | undefined {
+  return eventsOfAllVms.find(({ source, what }) => source === "invariant" && what === "violation");
+}
+
+/** Drops the figures that need the rest of the run. */
+export function figuresUntil(violation: RunEvent, judged: Judged): Judged {
+  const { verdict, checks, operations, divergence, system, gates, vms } = judged;
   const lost = { ...NOTHING_JUDGED.lost, isUnchecked: true } as const;
   const unchecked = { lost, availability: null };
   return {

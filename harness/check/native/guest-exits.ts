@@ -2,7 +2,7 @@
  * Detects that a native guest (a real program or VM image) filled its volume or exited by itself,
  * so that no injected fault is blamed for the outage.
  */
-import { eventsNamed } from "../../record/events.ts";
+import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";
 import { READS } from "./commit-cost.ts";
@@ -30,13 +30,8 @@ export function checkGuestExits(
   events: readonly RunEvent[],
   operations: readonly Call[],
 ): GuestTrouble {
-  const full = eventsNamed(events, "alert").find(({ code }) => code === "volume-full");
-  const late = eventsNamed(events, "guest-not-started").filter(({ cause }) => cause === "timeout");
-  const reported = new Set([...eventsNamed(events, "guest-exited"), ...late].map(({ why }) => why));
-  const exits = eventsNamed(events, "vm").filter(
-    ({ state, why }) =>
-      state === "trapped" && (reported.has(why) || RELEASED_OWN_EXIT.test(String(why))),
-  );
+  const full = fullVolumeAlert(events);
+  const exits = ownExitsIn(events);
   const [first] = exits;
   const times = exits.length === 1 ? "once, at" : `${exits.length} times, first at`;
   const findings = [
@@ -46,11 +41,33 @@ export function checkGuestExits(
       : [`the guest exited ${times} ${seconds(first.at)}: ${first.why}`]),
     ...shutdownsOf(events),
   ];
-  const hasStopped =
-    full !== undefined && (exits.some(({ at }) => at >= full.at) || areLastFailing(operations));
-  if (!hasStopped) return { checks: [], warnings: findings };
+  if (stoppedByVolumeAt(events, operations) === null) return { checks: [], warnings: findings };
   const why = `${findings.join("; ")}. Raise topology.volumeBlocks, or write less`;
   return { checks: [{ name: "volume", verdict: "fail", why }], warnings: [] };
+}
+
+/** When the volume filled up, if the guest then exited or kept failing writes. */
+export function stoppedByVolumeAt(
+  events: readonly RunEvent[],
+  calls: readonly Call[],
+): Micros | null {
+  const full = fullVolumeAlert(events);
+  if (full === undefined) return null;
+  const hasExited = ownExitsIn(events).some(({ at }) => at >= full.at);
+  return hasExited || areLastFailing(calls) ? full.at : null;
+}
+
+function fullVolumeAlert(events: readonly RunEvent[]): StoredEvent<"alert"> | undefined {
+  return eventsNamed(events, "alert").find(({ code }) => code === "volume-full");
+}
+
+function ownExitsIn(events: readonly RunEvent[]): readonly StoredEvent<"vm">[] {
+  const late = eventsNamed(events, "guest-not-started").filter(({ cause }) => cause === "timeout");
+  const reported = new Set([...eventsNamed(events, "guest-exited"), ...late].map(({ why }) => why));
+  return eventsNamed(events, "vm").filter(
+    ({ state, why }) =>
+      state === "trapped" && (reported.has(why) || RELEASED_OWN_EXIT.test(String(why))),
+  );
 }
 
 /** The reboots of a set-up, before the first reply, disturb no measurement. */
@@ -61,16 +78,6 @@ function shutdownsOf(events: readonly RunEvent[]): readonly string[] {
     const first = changes.find(({ state }) => state === name);
     return first === undefined ? [] : `the guest ${verb} by itself, first at ${seconds(first.at)}`;
   });
-}
-
-/** Replaces the check `recovery` if a full volume stopped the service. */
-export function recoveryOnFullVolume(
-  events: readonly RunEvent[],
-  operations: readonly Call[],
-): CheckResult | undefined {
-  if (checkGuestExits(events, operations).checks.length === 0) return undefined;
-  const why = "the volume was full, so the downtime cannot be attributed to a fault";
-  return { name: "recovery", verdict: "unknown", why };
 }
 
 function areLastFailing(operations: readonly Call[]): boolean {

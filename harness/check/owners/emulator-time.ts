@@ -2,21 +2,13 @@
  * Finds the time that requests spent waiting for an emulated VM, while its hosts had done their part.
  * A real server would have taken a fraction of it, so it must not decide a verdict.
  */
+
 import { eventsNamed } from "../../record/events.ts";
-import { type HistoryLine, type Micros, NOT_SENT, type RunEvent } from "../../record/types.ts";
-import { faultsOf } from "../events.ts";
+import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
-import { solePeriods, unbroken } from "../pair/sole-periods.ts";
 import { type Gap, lengthOf } from "../recovery/gaps.ts";
 import { outside } from "../recovery/pauses.ts";
-import { guestSpansIn } from "./guest-time.ts";
-
-export interface EmulatorTime {
-  /** They end once the VM idles after its last success, since it then hangs and is not merely slow. */
-  readonly spans: readonly Gap[];
-  /** The operations that failed because the VM had fallen behind. */
-  readonly failures: number;
-}
+import type { Stretch, TimedRecord } from "./record.ts";
 
 interface Wait extends Gap {
   /** Absent for a success. */
@@ -28,28 +20,46 @@ const BROKEN = /^(ECONN|EPIPE|RESET|CLOSED|NOT_CONNECTED)/;
 /** An application that sheds load replies so at once, because of the requests that wait. */
 const OVERLOADED = /\b(429|503)\b/;
 
-/** @param roundTripUs between the hosts. Each reply waits so long for the standby on any server */
-export function emulatorTimeIn(
-  lines: readonly HistoryLine[],
-  events: readonly RunEvent[],
-  roundTripUs: Micros = 0,
-): EmulatorTime {
-  const waits = waitsIn(lines);
-  const served = waits.filter(({ error }) => error === undefined);
+type SpansOf = (cause: "guest" | "failover") => readonly Gap[];
+
+/** The pieces of a wait that the VM has to answer for. They end once it idles after its last success. */
+function inGuestOf(
+  { events }: TimedRecord,
+  of: SpansOf,
+  waits: readonly Wait[],
+): (wait: Gap) => readonly Gap[] {
   const load = eventsNamed(events, "guest-load").at(-1);
   const idleSince = load?.isBusy === true ? Number.POSITIVE_INFINITY : (load?.at ?? 0);
-  const workedUntil = Math.max(served.at(-1)?.to ?? 0, idleSince);
-  const failovers = failoversIn(events);
-  const ofGuest = guestSpansIn(events, { hasApplication: true }).flatMap((span) =>
-    outside(span, failovers),
+  const workedUntil = Math.max(
+    waits.findLast(({ error }) => error === undefined)?.to ?? 0,
+    idleSince,
   );
-  const inGuest = (wait: Gap): readonly Gap[] =>
+  const ofGuest = of("guest").flatMap((span) => outside(span, of("failover")));
+  return (wait) =>
     ofGuest
       .map(({ from, to }) => ({
         from: Math.max(from, wait.from),
         to: Math.min(to, wait.to, workedUntil),
       }))
       .filter(({ from, to }) => to > from);
+}
+
+export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
+  if (!record.setup.isEmulated) return [];
+  const waits = waitsIn(record.lines);
+  const inGuest = inGuestOf(record, of, waits);
+  // Each reply waits so long for the standby on any server.
+  const roundTripUs = 2_000 * record.plan.topology.linkDelayMs;
+  return waits.flatMap(({ from, to }) => inGuest({ from, to: to - roundTripUs }));
+}
+
+/** The wait of each operation that failed because the VM had fallen behind. */
+export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
+  if (!record.setup.isEmulated) return [];
+  const { lines } = record;
+  const waits = waitsIn(lines);
+  const served = waits.filter(({ error }) => error === undefined);
+  const inGuest = inGuestOf(record, of, waits);
   const calm = { from: phaseStart(lines, "calm") ?? 0, to: phaseStart(lines, "fault") ?? 0 };
   const usualUs = served
     .filter(({ from, to }) => from >= calm.from && to <= calm.to)
@@ -68,20 +78,7 @@ export function emulatorTimeIn(
   // The probe holds requests back after a timeout, so those share its cause.
   const isAfterLate = (wait: Wait): boolean =>
     wait.error === NOT_SENT && late.some(({ to }) => to <= wait.to);
-  return {
-    spans: waits.flatMap(({ from, to }) => inGuest({ from, to: to - roundTripUs })),
-    failures: new Set([...late, ...failed.filter(isAfterLate)]).size,
-  };
-}
-
-/** From a fault until a host may go on alone. An active host holds its guest's replies meanwhile. */
-function failoversIn(events: readonly RunEvent[]): readonly Gap[] {
-  const faults = faultsOf(events);
-  return unbroken(solePeriods(events)).flatMap(({ from: to }, index, periods) => {
-    const pairedAt = periods[index - 1]?.until ?? 0;
-    const fault = faults.findLast(({ at }) => at >= pairedAt && at <= to);
-    return fault === undefined ? [] : { from: fault.at, to };
-  });
+  return [...new Set([...late, ...failed.filter(isAfterLate)])];
 }
 
 /** In the order of their ends. */

@@ -2,10 +2,13 @@
  * Separates a native guest's share of an outage from the hosts'. The check `liveness` bounds the
  * hosts' share. The user bounds the guest's, with the deadline and the gates.
  */
+
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { guestHostOf, nameOf } from "../events.ts";
+import { faultsOf, guestHostOf, nameOf } from "../events.ts";
 import { guestStarts } from "../native/guest-starts.ts";
+import { solePeriods, unbroken } from "../pair/sole-periods.ts";
+import type { Gap } from "../recovery/gaps.ts";
 
 export interface GuestState {
   readonly host: string;
@@ -117,4 +120,14 @@ export function guestStateAt(events: readonly RunEvent[], at: Micros): GuestStat
   return [...guests.states.values()]
     .sort((left, right) => right.since - left.since)
     .find((state) => guests.isUpToGuest(state, { hasApplication: true }));
+}
+
+/** From a fault until a host may go on alone. An active host holds its guest's replies meanwhile. */
+export function failoversIn(events: readonly RunEvent[]): readonly Gap[] {
+  const faults = faultsOf(events);
+  return unbroken(solePeriods(events)).flatMap(({ from: to }, index, periods) => {
+    const pairedAt = periods[index - 1]?.until ?? 0;
+    const fault = faults.findLast(({ at }) => at >= pairedAt && at <= to);
+    return fault === undefined ? [] : { from: fault.at, to };
+  });
 }

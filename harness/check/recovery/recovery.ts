@@ -68,8 +68,6 @@ export interface RecoveryFigures {
 /** Downtime is unknown if its resolution is worse than this and than a share of the downtime. */
 export const RESOLUTION_MAX_MS = 25;
 const RESOLUTION_MAX_SHARE = 0.1;
-/** The guest's error when the workload has filled its memory. */
-const MEMORY_FULL = "OOM command not allowed";
 
 export function checkRecovery(
   record: {
@@ -299,11 +297,6 @@ function summarize(found: {
   if (found.options.isServiceRequired === false) return { name, verdict: "pass", why };
   const isServed = recovery.every(({ measuredMs }) => measuredMs !== null);
   const isSilent = recovery.some(({ silentMs }) => silentMs !== undefined);
-  const full = probes.reduce((sum, probe) => sum + refusedAsFull(probe), 0);
-  if ((!isServed || isSilent) && full > 0) {
-    const doubt = `${full} later writes were refused because the guest's memory was full`;
-    return { name, verdict: "unknown", why: `${why}; ${doubt}` };
-  }
   if (!isServed) return { name, verdict: "fail", why };
   // A service that acknowledges writes and keeps none of them has not recovered.
   if (forgotten > 0) {
@@ -311,14 +304,6 @@ function summarize(found: {
     return { name, verdict: "fail", concern: "data", why: `${why}; ${loss}` };
   }
   return { name, verdict: isSilent ? "unknown" : "pass", why };
-}
-
-/** Refusals after the last acknowledgement that the workload caused, by filling the guest. */
-function refusedAsFull({ sent, acks }: SiteProbe): number {
-  const lastAck = acks.at(-1) ?? 0;
-  return sent.filter(
-    ({ end }) => end.kind === "fail" && end.at > lastAck && end.error.startsWith(MEMORY_FULL),
-  ).length;
 }
 
 const DESCRIBED_MAX = 4;

@@ -14,10 +14,7 @@ import { describeBridges } from "../../../harness/check/native/bridges.ts";
 import { commitCost } from "../../../harness/check/native/commit-cost.ts";
 import { fsckCopy } from "../../../harness/check/native/e2fsck.ts";
 import { checkFileSystem } from "../../../harness/check/native/file-system.ts";
-import {
-  checkGuestExits,
-  recoveryOnFullVolume,
-} from "../../../harness/check/native/guest-exits.ts";
+import { checkGuestExits, stoppedByVolumeAt } from "../../../harness/check/native/guest-exits.ts";
 import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { stagesOf } from "../../../harness/check/recovery/stages.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
@@ -169,8 +166,8 @@ await t.test("a full volume and the guest's exits are named instead of a fault",
   t.match(checkGuestExits([full, trap(2_001), trap(3_000)], writes("ok")).checks, [
     { name: "volume", verdict: "fail", why: /is full, since 2.0 s; the guest exited 2 times/ },
   ]);
-  t.match(recoveryOnFullVolume([full], writes("fail")), { name: "recovery", verdict: "unknown" });
-  t.equal(recoveryOnFullVolume([full], writes("ok")), undefined);
+  t.equal(stoppedByVolumeAt([full], writes("fail")), full.at);
+  t.equal(stoppedByVolumeAt([full], writes("ok")), null);
   t.match(checkGuestExits([full], writes("fail")).checks, [{ name: "volume", verdict: "fail" }]);
   t.same(checkGuestExits([full], writes("ok")), {
     checks: [],

@@ -8,14 +8,12 @@
  */
 
 import t from "tap";
-import { evidenceOfRun } from "../../../chaos/run/judge-run.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { excused } from "../../../chaos/run/verdict/excuses.ts";
-import { concernOf } from "../../../harness/check/concerns.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import { siteClocksIn } from "../../../harness/check/site-clocks.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { pair } from "../../../harness/systems/pair/definition.ts";
+import { settled } from "../../chaos/quick/verdict/settled.ts";
 
 const plan = planOf({ seed: 1 });
 const GRANTED_AT = 1_000_000;
@@ -50,7 +48,7 @@ function oneRunner(lateUs: number, clocks: readonly RunEvent[]): string | undefi
     audit: null,
     impairments: () => [],
   });
-  return found?.selectable["one-runner"]?.().verdict;
+  return settled([found?.selectable["one-runner"]?.() ?? []].flat(), { events })[0]?.verdict;
 }
 
 await t.test("one-runner is unknown only inside the error", (t) => {
@@ -75,12 +73,8 @@ await t.test("an unplanned outage excuses lateness, and never a lost write", (t)
   ];
   t.equal(checkRealLinks(outage(900_000), 1_000).verdict, "pass");
   t.match(checkRealLinks(outage(3e6), 1_000), { verdict: "unknown", why: /a and b .* 3000 ms/ });
-  const after = (name: string, events: RunEvent[]): string =>
-    excused(
-      { name, verdict: "fail", why: "" },
-      concernOf({ name }),
-      evidenceOfRun(plan, { lines: [], events }),
-    ).verdict;
+  const after = (name: string, events: RunEvent[]) =>
+    settled([{ name, verdict: "fail", why: "" }], { events })[0]?.verdict;
   t.equal(after("recovery", []), "fail");
   t.equal(after("recovery", outage(3e6)), "unknown");
   t.equal(after("durability", outage(3e6)), "fail");

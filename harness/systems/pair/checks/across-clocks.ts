@@ -1,10 +1,11 @@
 /**
- * Keeps clock error from deciding a verdict when the pair's hosts run on several machines
+ * Finds the results that clock error could decide when the pair's hosts run on several machines
  * (`--ssh`). `acrossClocks` repeats each check with the remote sites' timestamps shifted by their
- * largest possible error, both ways. A result that changes becomes `unknown`. A run on one machine
- * is checked once.
+ * largest possible error, both ways. It marks a result that changes, and the judge excuses it. A run
+ * on one machine is checked once.
  */
-import { extremeTimings, unlessClocksDecide } from "../../../check/site-clocks.ts";
+import type { RawResult } from "../../../check/checker.ts";
+import { extremeTimings } from "../../../check/site-clocks.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { VmFindings, VmRecord } from "../../../rig/definition.ts";
 
@@ -17,7 +18,7 @@ export function acrossClocks(
   if (extremes.length === 0) return found;
   const selectable = Object.entries(found.selectable).map(([name, own]) => {
     const others = () => extremes.flatMap((extreme) => extreme.selectable[name]?.() ?? []);
-    return [name, own && (() => unlessClocksDecide(own(), others()))] as const;
+    return [name, own && (() => withDissent(own(), others()))] as const;
   });
   const checkers = found.checkers.map((checker, index) => ({
     ...checker,
@@ -33,7 +34,7 @@ export function acrossClocks(
     (() => {
       const figures = own();
       const others = extremes.flatMap((extreme) => extreme.durabilityBySide?.().check ?? []);
-      return { ...figures, check: unlessClocksDecide(figures.check, others) };
+      return { ...figures, check: withDissent(figures.check, others) };
     });
   return { ...found, selectable: Object.fromEntries(selectable), checkers, durabilityBySide };
 }
@@ -48,7 +49,13 @@ function agreed(
     const silent: CheckResult = { name, verdict: "pass", why: "nothing was wrong" };
     const pick = (all: readonly CheckResult[]): CheckResult =>
       all.find((result) => result.name === name) ?? silent;
-    const result = unlessClocksDecide(pick(results), atExtremes.map(pick));
+    const result = withDissent(pick(results), atExtremes.map(pick));
     return result === silent ? [] : result;
   });
+}
+
+function withDissent(result: CheckResult, atExtremes: readonly CheckResult[]): RawResult {
+  const other = atExtremes.find(({ verdict }) => verdict !== result.verdict);
+  if (other === undefined || result.verdict === "unknown") return result;
+  return { ...result, hingesOnClocks: (result.verdict === "fail" ? result : other).why };
 }

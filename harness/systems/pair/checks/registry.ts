@@ -5,7 +5,6 @@
  */
 
 import { withDiscarded } from "../../../check/loss.ts";
-import { recoveryOnFullVolume } from "../../../check/native/guest-exits.ts";
 import { checkChoices } from "../../../check/pair/choices.ts";
 import { checkOneRunner } from "../../../check/pair/one-runner.ts";
 import { findSplit, solePeriods } from "../../../check/pair/sole-periods.ts";
@@ -35,10 +34,8 @@ export function checkPair(record: VmRecord): VmFindings {
     return { ...checkSplitBrain(seen), sides };
   });
   const sides = split.figures?.sides ?? undefined;
-  const recovery = recoveryOnFullVolume(events, operations);
   return {
     selectable: {
-      recovery: recovery && (() => recovery),
       linearizability: sides && (() => linearizabilityBySide(sides, searchBudgetOf(record)).check),
       "one-runner": () => checkOneRunner(events, { isSplitExpected }).check,
       "split-brain": () => {

@@ -3,27 +3,39 @@
  * builds a few events and figures by hand, with the first fault at 100 µs. `calmGapMs` is the
  * longest gap between replies before that fault.
  */
+
 import t from "tap";
 import {
   checkExpectations,
   type ExpectationInput,
+  sumUpExpectations,
 } from "../../../../chaos/run/verdict/expectations.ts";
 import { asRunEvent } from "../../../../harness/record/events.ts";
 import type { EventName, Recovery, RunEvent } from "../../../../harness/record/types.ts";
+import { settled } from "./settled.ts";
 
-type Given = Pick<ExpectationInput, "expect"> & Partial<ExpectationInput>;
+type Given = Pick<ExpectationInput, "expect"> & Partial<ExpectationInput> & { calmGapMs?: number };
+
+const FAULT = {
+  name: "kill-host",
+  target: "a",
+  at: 100,
+  isIdle: false,
+  isLasting: true,
+  takenSite: null,
+};
 
 /** Returns the verdict and its reason, such as `pass: 0 sessions reset, expected 0`. */
-function judge(given: Given): string {
-  const [found] = checkExpectations({
+function judge({ calmGapMs = 10, ...given }: Given): string {
+  const parts = checkExpectations({
     bed: "local",
     events: [],
-    faults: [{ target: "a", at: 100 }],
+    faults: [FAULT],
     recovery: [],
-    calmGapMs: 10,
     operations: { ok: 1, fail: 0, info: 0 },
     ...given,
   });
+  const [found] = sumUpExpectations(settled(parts, { calmGapMs, injected: [FAULT] }));
   return `${found?.verdict}: ${found?.why}`;
 }
 

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { expectingViolation } from "../../../../chaos/run/verdict/registry.ts";
+import { expectingViolation } from "../../../../chaos/run/verdict/pipeline.ts";
 import { allScenarios } from "../../../../chaos/uses/ci/select.ts";
 import { readVerdict } from "../../../../harness/record/verdict-file.ts";
 import {

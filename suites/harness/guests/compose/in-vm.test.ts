@@ -1,9 +1,13 @@
 /** What Level 3 refuses of a compose guest, and what it blames on the emulator. */
+
 import t from "tap";
-import { checkExpectations } from "../../../../chaos/run/verdict/expectations.ts";
-import { emulatorTimeIn } from "../../../../harness/check/owners/emulator-time.ts";
+import {
+  checkExpectations,
+  sumUpExpectations,
+} from "../../../../chaos/run/verdict/expectations.ts";
 import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
+import { PLAN, recordWith, settled } from "../../../chaos/quick/verdict/settled.ts";
 import { guestOf } from "../../../support/compose-guest.ts";
 
 await t.test("a member must find all that it needs in the VM", async (t) => {
@@ -29,6 +33,7 @@ const serves = (ms: number, host: string) => [
   event(ms, `host ${host}`, "vm", { state: "announced", boot: "first" }),
   event(ms, "switch s1", "announce", { state: "accepted", host }),
 ];
+const setup = { failoverMs: 400, failureTimeoutMs: 200, hostsVms: true, isEmulated: true };
 type Request = readonly [sentMs: number, endedMs: number, error?: string];
 
 /** Host a dies at 1 s. A request of the baseline takes 50 ms. */
@@ -50,16 +55,15 @@ function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0,
       { type: error ? "info" : "ok", op, at: ended * 1_000, ...(error && { error }) },
     ]),
   ].sort((left, right) => left.at - right.at) as HistoryLine[];
-  return checkExpectations({
+  const parts = checkExpectations({
     bed: "compose",
     expect: { unserved: 0, resets: 0 },
     events,
     faults: [{ target: "a", at: 1e6 }],
     recovery: [],
-    calmGapMs: 0,
     operations: { ok: 1, fail: 0, info: requests.filter(([, , error]) => error).length },
-    emulator: { ...emulatorTimeIn(lines, events), why: "" },
-  })[0]?.verdict;
+  });
+  return sumUpExpectations(settled(parts, { setup, lines, events }))[0]?.verdict;
 }
 
 await t.test("only a wait for the VM makes a failed request unknown", async (t) => {
@@ -92,6 +96,7 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
       fault: "kill-host",
       target: "b",
       atInjectUs: 1e6,
+      step: 1,
     }),
     event(1_700, "host a", "page", { right: "sole", gen: "g", n: 2 }),
     event(9_000, "harness", "teardown"),
@@ -100,5 +105,10 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
     { type: "invoke", op: 1, at: 1_100_000 },
     { type: "ok", op: 1, at: 1_800_000 },
   ] as HistoryLine[];
-  t.same(emulatorTimeIn(lines, events, 40_000).spans, [{ from: 1_700_000, to: 1_760_000 }]);
+  const plan = { ...PLAN, topology: { ...PLAN.topology, linkDelayMs: 20 } };
+  const { timeline } = recordWith({ plan, setup, lines, events });
+  t.same(timeline("emulation"), [
+    { from: 1_700_000, to: 1_760_000, cause: "emulation", owner: "emulator" },
+  ]);
+  t.same(timeline("failover"), [{ from: 1e6, to: 1_700_000, cause: "failover", owner: "pair" }]);
 });

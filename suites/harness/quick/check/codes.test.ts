@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { reasonOf } from "../../../../chaos/experiments/replay/reason.ts";
-import { expectingViolation } from "../../../../chaos/run/verdict/registry.ts";
+import { expectingViolation } from "../../../../chaos/run/verdict/pipeline.ts";
 import { codeOf, ruleOf } from "../../../../harness/check/codes.ts";
 import { checkInvariants } from "../../../../harness/check/invariants.ts";
 import { mergeVmChecks } from "../../../../harness/check/merge-vms.ts";
