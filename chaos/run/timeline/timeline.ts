@@ -20,14 +20,14 @@ import { onVm } from "../../../harness/vm/vm-view.ts";
 import { markRandomRun } from "../../faults/overlaps.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import { isFaultStep, isRequired, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { settleGuest } from "./guest-up.ts";
 import type { Injection, Injections } from "./injections.ts";
 import { downSiteOf } from "./operate.ts";
 import type { Search } from "./search.ts";
 import { awaitInstant, awaitRepair, type SeriesRun } from "./series.ts";
 import { patienceUs } from "./spans.ts";
-import { createCondition, isRequired } from "./waits.ts";
+import { createCondition } from "./waits.ts";
 
 const WRITE_DEADLINE_US = 2_000_000;
 /** A random plan skips a step whose trigger does not occur within this time. */
