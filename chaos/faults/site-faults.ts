@@ -8,7 +8,7 @@ import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { defineFault } from "./fault.ts";
-import { cutLinks, silenceLinks } from "./link-cuts.ts";
+import { cutLinks, isCut, silenceLinks } from "./link-cuts.ts";
 import { isolateHost } from "./link-faults.ts";
 import { CUT_FLAG, type LinkTarget, resolveLinks } from "./link-target.ts";
 import { isKeptDown, keepDown, killProcesses, powerOff, returnOf } from "./process-end.ts";
@@ -98,7 +98,14 @@ export const cutSitePower = defineFault({
       ...link,
       mayBeIdle: idle.some(({ id }) => id === link.id),
     }));
-    const cut = await silenceLinks({ name: host, links }, rig);
+    // The host is only stopped until the heal, so a cut inside the site must not release its bytes.
+    const holding = rig.topology.links
+      .filter(({ dialler, listener }) =>
+        [dialler, listener].some((end) => site.hosts.includes(end)),
+      )
+      .filter(({ id }) => isCut(id, rig) && !links.some((link) => link.id === id))
+      .map(({ id }) => ({ id, direction: "both", mayBeIdle: true }) as const);
+    const cut = await silenceLinks({ name: host, links: [...links, ...holding] }, rig);
     const powered = [...site.hosts, ...site.services].filter((process) => rig.alive(process));
     const restarts = powered.map((process) => returnOf(process, rig));
     await Promise.all(site.hosts.filter((host) => rig.alive(host)).map((host) => rig.pause(host)));

@@ -50,3 +50,11 @@ export function timingOf(geography: Geography): Timing {
   const { failureTimeout: silence, lease } = geography;
   return timingFor(assumedDistance(geography), { silence, lease });
 }
+
+/** The hosts whose frames cross a link although they are not its ends: a trunk relays for all. */
+export function relayedOver(
+  { channel }: Pick<LinkName, "channel">,
+  { hosts }: Pick<Topology, "hosts">,
+): readonly string[] {
+  return channel === "trunk" ? hosts : [];
+}

@@ -15,10 +15,11 @@ import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Carried } from "../../rig/bed.ts";
 import type { CutKind, Direction, Geography, LinkDelay } from "../../rig/rig.ts";
-import { distanceOf } from "../../rig/sites.ts";
+import { distanceOf, relayedOver } from "../../rig/sites.ts";
 import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../proxy/link-table.ts";
 import type { LinkControl, ProxyLink } from "../proxy/proxy-links.ts";
 import { type AddressPlan, type LinkPlan, twinEndpointOf } from "./address-plan.ts";
+import { isCutOn, LastPackets, mayQueue, type Way } from "./last-packets.ts";
 import { proxyNameOf } from "./link-names.ts";
 import { onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
 import { measureRoundTrips } from "./round-trips.ts";
@@ -55,6 +56,9 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   readonly #answered = new Map<Planned, number>();
   /** By link id. */
   readonly #twins = new Map<string, ProxyLink>();
+  readonly #lastPackets = new LastPackets();
+  readonly #topology: AddressPlan["topology"];
+  #isClosed = false;
 
   constructor(
     plan: AddressPlan,
@@ -65,6 +69,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     super(plan.links, geography, bed, (link, at) => distanceOf(link, plan.topology, at));
     this.#proxy = bed.proxy;
     this.#prober = prober;
+    this.#topology = plan.topology;
   }
 
   /** The links as the proxy must create them. */
@@ -119,8 +124,43 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     return super.cut(ids, kind, direction);
   }
 
+  /** A process has ended. What it left waiting in a proxy will not arrive. */
+  noteEnd(process: string): void {
+    for (const link of this.all) {
+      const { dialler, listener } = link.name;
+      if (process === dialler) this.#endSender(link, "forward");
+      if (process === listener) this.#endSender(link, "backward");
+      if (!relayedOver(link.name, this.#topology).includes(process)) continue;
+      this.#lastPackets.noteEnd(link, "forward", performance.now());
+      this.#lastPackets.noteEnd(link, "backward", performance.now());
+    }
+  }
+
+  #endSender(link: Planned, way: Way): void {
+    const delayMs = this.#lastPackets.noteEnd(link, way, performance.now());
+    if (!mayQueue(link, way)) return;
+    const dropBacklog = (): void => {
+      // A lost proxy breaks the run by itself.
+      if (!this.#isClosed && !isCutOn(link, way)) this.#dropBytes(link).catch(() => undefined);
+    };
+    setTimeout(dropBacklog, delayMs).unref();
+  }
+
+  /** A proxy drops bytes only with their connections. */
+  async #dropBytes(link: Planned): Promise<void> {
+    const name = proxyNameOf(link.name);
+    await this.#proxy().cut(name, "refuse", "both");
+    await this.#setCut(name, link);
+  }
+
+  #setCut(proxy: string, { cut }: Planned): Promise<void> {
+    if (cut === null) return this.#proxy().mend(proxy);
+    return this.#proxy().cut(proxy, cut.kind, cut.direction);
+  }
+
   /** Ends all probes. Idempotent. */
   close(): void {
+    this.#isClosed = true;
     for (const link of this.all) Object.assign(link, { cut: null, added: null });
   }
 
@@ -143,11 +183,10 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   }
 
   protected async applyCuts(links: readonly Planned[]): Promise<void> {
-    const applying = links.map(({ name: plan, cut }) =>
-      this.#changeProxies(plan, (name) =>
-        cut === null ? this.#proxy().mend(name) : this.#proxy().cut(name, cut.kind, cut.direction),
-      ),
-    );
+    const applying = links.map(async (link) => {
+      if (this.#lastPackets.noteCut(link, performance.now())) await this.#dropBytes(link);
+      await this.#changeProxies(link.name, (proxy) => this.#setCut(proxy, link));
+    });
     await Promise.all(applying);
     for (const link of links) void this.#watchCut(link);
   }

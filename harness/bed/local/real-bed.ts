@@ -109,7 +109,10 @@ export class RealBed extends RealTime implements Bed {
     this.bed = supervisor.bed;
     this.platform = platform;
     this.plan = plan;
-    this.processes = new ProcessTable(supervisor, (exit) => this.report("exit", { ...exit }));
+    this.processes = new ProcessTable(supervisor, (exit) => {
+      this.links.noteEnd(exit.process);
+      this.report("exit", { ...exit });
+    });
     const host = {
       proxy: () => {
         invariant(this.#server !== null, "the proxy is started before it is used");

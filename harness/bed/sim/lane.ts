@@ -45,6 +45,8 @@ export interface LaneOptions<Frame> {
 
 interface Queued<Frame> {
   readonly item: Item<Frame>;
+  /** When its last byte leaves the sender, and when it arrives. */
+  readonly sentAt: Micros;
   readonly at: Micros;
 }
 
@@ -65,6 +67,7 @@ function createUnsent<Frame>(loss: LaneOptions<Frame>["loss"], leave: (item: Ite
         leave(item);
       });
     },
+    isEmpty: (): boolean => waiting.length === 0,
     take(): typeof waiting {
       const taken = waiting;
       waiting = [];
@@ -80,6 +83,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
   const unsent = createUnsent(options.loss, leave);
   let held: Item<Frame>[] = [];
   let flow: Flow = "pass";
+  let isSenderDead = false;
   let lastAt: Micros = 0;
   /** When the last item finishes sending. */
   let sentAt: Micros = 0;
@@ -88,12 +92,12 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
     const now = clock.now();
     const span = sending(item);
     sentAt = span === 0 ? now : Math.max(now, sentAt) + span;
-    put(item, sentAt - now + delay(item, sentAt));
+    put(item, sentAt - now + delay(item, sentAt), sentAt);
   }
 
-  function put(item: Item<Frame>, after: Micros): void {
+  function put(item: Item<Frame>, after: Micros, leftAt: Micros): void {
     lastAt = Math.max(lastAt, clock.now() + after);
-    queue.push({ item, at: lastAt });
+    queue.push({ item, sentAt: leftAt, at: lastAt });
     clock.at(lastAt, arriveNext);
   }
 
@@ -111,6 +115,17 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
     const taken = [...queue.slice(kept), ...unsent.take()].map(({ item }) => item);
     queue = queue.slice(0, kept);
     return taken;
+  }
+
+  /** Drops the items behind a jam, a retransmission or a rate limit. */
+  function dropWaiting(): void {
+    const now = clock.now();
+    held = [];
+    unsent.take();
+    if (sentAt <= now) return;
+    queue = queue.filter((queued) => queued.sentAt <= now);
+    lastAt = queue.at(-1)?.at ?? now;
+    sentAt = now;
   }
 
   function stop(items: readonly Item<Frame>[]): void {
@@ -137,17 +152,23 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
         return;
       }
       if (next === "drop") held = [];
-      if (wasPassing) stop(takeYoungest());
+      if (!wasPassing) return;
+      const stoppedItems = takeYoungest();
+      stop(isSenderDead ? stoppedItems.filter(({ kind }) => kind === "close") : stoppedItems);
     },
-    /** The sender died. Drops a random number of the newest items, then closes. */
+    /** The sender died. Drops what has not left it and some of the newest items, then closes. */
     cutShort(closeAfter: Micros): void {
+      isSenderDead = true;
+      dropWaiting();
       if (flow !== "pass") {
         stop([{ kind: "close" }]);
         return;
       }
       takeYoungest();
-      put({ kind: "close" }, closeAfter);
+      put({ kind: "close" }, closeAfter, clock.now());
     },
+    /** Whether any item has yet to leave the sender. */
+    hasWaiting: (): boolean => held.length > 0 || sentAt > clock.now() || !unsent.isEmpty(),
     /** A rate limit was lifted: its backlog is sent at the new speed. */
     reschedule(): void {
       if (sentAt <= clock.now()) return;

@@ -9,8 +9,8 @@
 import type { Micros } from "../../record/types.ts";
 import type { Carried, Transfer } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
-import type { LossyConnection } from "../tcp/connection.ts";
 import type { SimClock } from "./clock.ts";
+import { type Connection, into, outOf, type Side } from "./connection.ts";
 import type { Draws } from "./draws.ts";
 import { createLane, type Flow, type Item, type Lane, type Parcel } from "./lane.ts";
 import { createSlowness, type Slowness, type Way } from "./slowness.ts";
@@ -31,6 +31,8 @@ export interface LinkOptions {
   readonly id: string;
   readonly dialler: string;
   readonly listener: string;
+  /** The processes whose frames the ends pass on. */
+  readonly relayed?: readonly string[];
   readonly clock: SimClock;
   readonly draws: Draws;
   /** Added to every frame's own delay. */
@@ -43,21 +45,6 @@ export interface LinkOptions {
 
 /** A link, independent of its frame types. */
 export type AnyLink = Omit<SimLink<never, never>, "attach" | "close" | `send${string}`>;
-
-export type Side = "dialler" | "listener";
-
-/** `waiting` lasts until the handshake arrives. */
-type EndState = "waiting" | "up" | "gone";
-
-interface Connection<Forward, Backward> {
-  readonly dialledAt: Micros;
-  readonly id: number;
-  readonly forward: Lane<Forward>;
-  readonly backward: Lane<Backward>;
-  readonly tcp: LossyConnection;
-  dialler: EndState;
-  listener: EndState;
-}
 
 /** The range of a link's base delay, chosen once per run. */
 const BASE_US = { min: 50, max: 400 } as const;
@@ -81,6 +68,8 @@ export class SimLink<Forward, Backward> {
   #listener: LinkEnd<Forward> | null = null;
   #connections: Connection<Forward, Backward>[] = [];
   #cut: { readonly kind: CutKind; readonly direction: Direction } | null = null;
+  /** The jam may hold frames that were relayed for a process that has died since. */
+  #holdsDeadFrames = false;
   #stopped = 0;
   readonly #slow: Slowness;
   /** Actions that wait for a paused end to resume. */
@@ -124,7 +113,10 @@ export class SimLink<Forward, Backward> {
   }
 
   cut(kind: CutKind, direction: Direction): void {
-    const isReplaced = this.#cut?.kind === "blackhole" && kind !== "blackhole";
+    const isSame = this.#cut?.kind === kind && this.#cut.direction === direction;
+    const isReplaced =
+      (this.#cut?.kind === "blackhole" && kind !== "blackhole") ||
+      (this.#holdsDeadFrames && !isSame);
     this.#cut = { kind, direction };
     if (isReplaced) this.#closeAll();
     if (kind === "refuse") {
@@ -139,7 +131,7 @@ export class SimLink<Forward, Backward> {
     const kind = this.#cut?.kind;
     this.#cut = null;
     // Dropped bytes are never resent, so a connection that lost some cannot continue.
-    if (kind === "blackhole") this.#closeAll();
+    if (kind === "blackhole" || this.#holdsDeadFrames) this.#closeAll();
     else for (const connection of this.#connections) this.#applyCut(connection);
   }
 
@@ -181,13 +173,15 @@ export class SimLink<Forward, Backward> {
     return this.#delay("forward") + this.#delay("backward");
   }
 
-  /** Closes the connections of a process that has died. */
+  /** Closes the connections of a process that has died, and drops what it has not sent. */
   died(process: string): void {
+    const isRelayed = this.#options.relayed?.includes(process) === true;
+    if (isRelayed && this.#cut?.kind === "jam") this.#holdsDeadFrames = true;
     const side = this.#sideOf(process);
     if (side === null) return;
     this.#deferred = this.#deferred.filter((one) => one.side !== side);
     for (const connection of [...this.#connections]) {
-      if (connection[side] === "gone") continue;
+      if (connection[side] === "gone" && !outOf(connection, side).hasWaiting()) continue;
       connection[side] = "gone";
       into(connection, side).clear();
       outOf(connection, side).cutShort(this.#draws.between(DEATH_US.min, DEATH_US.max));
@@ -361,6 +355,7 @@ export class SimLink<Forward, Backward> {
   }
 
   #closeAll(): void {
+    this.#holdsDeadFrames = false;
     for (const connection of [...this.#connections]) {
       connection.forward.clear();
       connection.backward.clear();
@@ -389,12 +384,4 @@ export class SimLink<Forward, Backward> {
     if (connection.listener === "waiting") connection.forward.clear();
     this.#connections = this.#connections.filter((other) => other !== connection);
   }
-}
-
-function outOf<F, B>(connection: Connection<F, B>, side: Side): Lane<F> | Lane<B> {
-  return side === "dialler" ? connection.forward : connection.backward;
-}
-
-function into<F, B>(connection: Connection<F, B>, side: Side): Lane<F> | Lane<B> {
-  return side === "dialler" ? connection.backward : connection.forward;
 }

@@ -10,7 +10,7 @@ import { encodeToSwitch, parseToSwitch } from "../../../node/wire/switch.ts";
 import { type AnyLink, type LinkEnd, SimLink } from "../../bed/sim/link.ts";
 import { drawsOf, millis, parcelsOf, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../rig/rig.ts";
-import { distanceOf } from "../../rig/sites.ts";
+import { distanceOf, relayedOver } from "../../rig/sites.ts";
 import type { SimSwitch } from "./sim-switch.ts";
 
 /** The sending side of one link. */
@@ -48,6 +48,7 @@ export function linkMaker(
       id,
       dialler,
       listener,
+      relayed: relayedOver(rest, topology),
       clock: world.clock,
       draws: drawsOf(drawnFrom, `link ${id}`),
       delayUs: millis(distanceOf({ dialler, listener, ...rest }, topology, spec)),

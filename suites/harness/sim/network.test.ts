@@ -59,6 +59,7 @@ function net(seed: number): Net {
     id: "a>b/alink0",
     dialler: "a",
     listener: "b",
+    relayed: ["c"],
     clock,
     draws: forkDraws(seed, "link"),
     delayUs: 0,
@@ -188,6 +189,78 @@ await t.test("a jam holds frames and delivers them in order when it is healed", 
     it.link.mend();
     it.run(50_000);
     t.same(it.listener.heard, ["up", ...before, ...after]);
+  }
+  t.end();
+});
+
+for (const dead of ["a", "c", "an unrelated process"]) {
+  await t.test(`a jam holds frames from a, which relays for c, and ${dead} dies`, (t) => {
+    for (const seed of SEEDS) {
+      const it = net(seed);
+      it.run(30_000);
+      it.link.cut("jam", "both");
+      const texts = sayMany(it, "dialler", 5);
+      it.dialler.isUp = dead !== "a";
+      it.link.died(dead);
+      it.run(50_000);
+      t.same(it.listener.heard, ["up"], "the jam hides the death");
+      it.link.mend();
+      it.run(50_000);
+      const expected = { a: ["down"], c: ["down", "up"] }[dead] ?? texts;
+      t.same(it.listener.heard, ["up", ...expected]);
+    }
+    t.end();
+  });
+}
+
+const WAITS: Readonly<Record<string, (it: Net) => void>> = {
+  "behind a jam, on a connection that it has closed"(it) {
+    it.link.cut("jam", "forward");
+    sayMany(it, "dialler", 5);
+    it.link.close("dialler", it.dialler.conn ?? 0);
+    it.run(100);
+  },
+  "behind a rate limit"(it) {
+    it.link.delay({ latencyMs: 0, jitterMs: 0, rateKBps: 100 }, "forward");
+    sayMany(it, "dialler", 5);
+  },
+};
+
+for (const [place, fill] of Object.entries(WAITS)) {
+  await t.test(`frames end with their sender ${place}`, (t) => {
+    const arrivals = (seed: number, dies: boolean): number => {
+      const it = net(seed);
+      it.run(30_000);
+      fill(it);
+      it.dialler.isUp = false;
+      if (dies) it.link.died("a");
+      it.link.mend();
+      it.run(100_000);
+      return it.listener.heard.filter((text) => /^\d/.test(text)).length;
+    };
+    t.same(new Set(SEEDS.map((seed) => arrivals(seed, true))), new Set([0]));
+    t.ok(
+      SEEDS.some((seed) => arrivals(seed, false) === 5),
+      "control: those of a living sender arrive",
+    );
+    t.end();
+  });
+}
+
+await t.test("a jam that begins after a death keeps none of the frames in flight", (t) => {
+  for (const seed of SEEDS) {
+    const it = net(seed);
+    it.run(30_000);
+    it.link.delay({ latencyMs: 20, jitterMs: 0, rateKBps: 0 }, "forward");
+    sayMany(it, "dialler", 10);
+    it.dialler.isUp = false;
+    it.link.died("a");
+    it.link.cut("jam", "both");
+    it.run(50_000);
+    const inTime = it.listener.heard.filter((text) => text !== "down");
+    it.link.mend();
+    it.run(50_000);
+    t.same(it.listener.heard, [...inTime, "down"]);
   }
   t.end();
 });
