@@ -3,7 +3,7 @@
  * socket to each of them, and does the flow control between the two. Bytes, FINs and resets travel
  * as packets over the `Route` that forwarder.ts supplies.
  */
-import { connect, type Socket } from "node:net";
+import { connect, type LookupFunction, type Socket } from "node:net";
 import type { RouteLease } from "../wire/route-lease.ts";
 
 /** Bytes that may be under way in one direction before their sender is paused. */
@@ -15,10 +15,10 @@ const READ_BUFFER = Buffer.alloc(65_536);
 export interface Route {
   /** The guest's port, if it is not the lease's. */
   readonly port?: number | undefined;
+  /** Resolves the lease's address, if that is a name. */
+  readonly lookup: LookupFunction;
   toGuest(size: number, deliver: (lease: RouteLease) => void): void;
   toClient(size: number, deliver: () => void): void;
-  /** Calls back once it is known whether the guest's host has outlived this moment. */
-  pingHost(done: () => void): void;
 }
 
 export class Connection {
@@ -60,22 +60,13 @@ export class Connection {
   #connect({ address, port: leased }: RouteLease): void {
     const port = this.#route.port ?? leased;
     const onread = { buffer: READ_BUFFER, callback: (length: number) => this.#sendReply(length) };
-    const guest = connect({ host: address, port, noDelay: true, allowHalfOpen: true, onread });
+    const options = { noDelay: true, allowHalfOpen: true, onread, lookup: this.#route.lookup };
+    const guest = connect({ host: address, port, ...options });
     this.#guest = guest;
-    guest.on("end", () => this.#sendClose(() => this.#client.end()));
-    guest.on("error", () => this.#sendClose(() => abort(this.#client)));
+    guest.on("end", () => this.#route.toClient(0, () => this.#client.end()));
+    guest.on("error", () => this.#route.toClient(0, () => abort(this.#client)));
     guest.on("drain", () => this.#throttleClient());
     guest.on("close", () => this.#reportIfClosed());
-  }
-
-  /**
-   * When a host is killed, the kernel may close its guest's sockets before the lease's connection.
-   * A machine without power closes nothing, so the client must not see that (rule RT6).
-   */
-  #sendClose(deliver: () => void): void {
-    this.#route.pingHost(() => {
-      if (!this.#client.destroyed) this.#route.toClient(0, deliver);
-    });
   }
 
   #sendRequest(bytes: Buffer): void {

@@ -15,6 +15,8 @@ import { type HostId, sameBoot, type VmBoot } from "../core/identity.ts";
 import { SESSIONS_MAX } from "../core/switch/contract.ts";
 import type { RouteLease } from "../wire/route-lease.ts";
 import { Connection, type Route } from "./connection.ts";
+import { sharedLookup } from "./guest-lookup.ts";
+import { HostPings } from "./host-pings.ts";
 import { LeaseGate } from "./lease-gate.ts";
 import { type Hop, Transit } from "./transit.ts";
 
@@ -52,15 +54,22 @@ export class Forwarder {
   readonly #pingHost: ForwarderOptions["pingHost"];
   readonly #nowUs: () => number;
   readonly #gate: LeaseGate;
+  /** At the clients' end of the links. It is open for as long as the followed boot's host lives. */
+  readonly #arrivals: LeaseGate;
+  readonly #pings = new Map<HostId, HostPings>();
+  /** The last lease of each host that lives, even if it has expired or been revoked. */
+  readonly #lastLeases = new Map<HostId, RouteLease>();
   readonly #requests = new Transit();
   readonly #replies = new Transit();
   readonly #leases = new Map<HostId, RouteLease | null>();
   readonly #connections = new Set<Connection>();
   #destination: Destination | null = null;
+  #lookup = sharedLookup();
   #isIntakeStopped = false;
 
   constructor({ nowUs, onReply, pingHost }: ForwarderOptions) {
     this.#gate = new LeaseGate(nowUs);
+    this.#arrivals = new LeaseGate(nowUs);
     this.#onReply = onReply;
     this.#pingHost = pingHost;
     this.#nowUs = nowUs;
@@ -96,16 +105,25 @@ export class Forwarder {
 
   /** Call `resetConnections` first if the boot changes. */
   follow(destination: Destination): void {
+    // A container that restarts may get another address.
+    if (this.#destination?.vmBoot.id !== destination.vmBoot.id) this.#lookup = sharedLookup();
     this.#destination = destination;
     this.#updateGate();
     this.#requests.setPath(destination.path?.toGuest ?? null);
     this.#replies.setPath(destination.path?.toClient ?? null);
   }
 
-  /** @param lease null if the host has revoked its route, or is gone */
+  /** @param lease null if the host has revoked its route */
   setLease(host: HostId, lease: RouteLease | null): void {
     this.#leases.set(host, lease);
+    if (lease !== null) this.#lastLeases.set(host, lease);
     this.#updateGate();
+  }
+
+  /** The host has ended, so its replies that are still under way never arrive (rule RT7). */
+  loseHost(host: HostId): void {
+    this.#lastLeases.delete(host);
+    this.setLease(host, null);
   }
 
   /** Resets all clients, because the boot that they talk to is gone. Returns their number. */
@@ -116,6 +134,8 @@ export class Forwarder {
     this.#requests.clear();
     this.#replies.clear();
     this.#gate.clear();
+    this.#arrivals.clear();
+    for (const pings of this.#pings.values()) pings.clear();
     return count;
   }
 
@@ -137,20 +157,30 @@ export class Forwarder {
     const { host, vmBoot } = this.#destination;
     const lease = this.#leases.get(host) ?? null;
     this.#gate.setLease(lease !== null && sameBoot(lease.vmBoot, vmBoot) ? lease : null);
+    const last = this.#lastLeases.get(host);
+    const isAlive = last !== undefined && sameBoot(last.vmBoot, vmBoot);
+    this.#arrivals.setLease(isAlive ? { ...last, untilUs: Infinity } : null);
   }
 
   /** The gate is at the host's end of the links, so a request that they delay is checked late. */
   #routeTo(host: HostId): Route {
+    const pings = this.#pings.get(host) ?? new HostPings((done) => this.#pingHost(host, done));
+    this.#pings.set(host, pings);
     return {
-      pingHost: (done) => this.#pingHost(host, done),
-      toGuest: (size, deliver) => this.#requests.send(size, () => this.#gate.admitRequest(deliver)),
-      toClient: (size, deliver) =>
-        this.#gate.admitReply((lease, releasedAtUs) =>
-          this.#replies.send(size, () => {
-            deliver();
-            this.#onReply({ host, lease, releasedAtUs, bytes: size });
-          }),
-        ),
+      lookup: this.#lookup,
+      toGuest: (size, deliver) => this.#requests.send(size, () => this.#gate.admit(deliver)),
+      toClient: (size, deliver) => pings.afterPing(() => this.#sendReply(host, size, deliver)),
     };
+  }
+
+  /** The host's answer to the ping has followed its earlier revocations, so the gate knows them. */
+  #sendReply(host: HostId, bytes: number, deliver: () => void): void {
+    this.#gate.admit((lease, releasedAtUs) => {
+      const arrive = (): void => {
+        deliver();
+        this.#onReply({ host, lease, releasedAtUs, bytes });
+      };
+      this.#replies.send(bytes, () => this.#arrivals.admitReply(arrive));
+    });
   }
 }

@@ -35,7 +35,7 @@ export class LeaseGate {
     this.#passWaiting();
   }
 
-  admitRequest(pass: Passage): void {
+  admit(pass: Passage): void {
     this.#waiting.push(pass);
     this.#passWaiting();
   }

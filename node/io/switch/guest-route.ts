@@ -61,7 +61,11 @@ export class GuestRoute {
     }));
     this.forwarder = new Forwarder({
       nowUs: monotonicUs,
-      pingHost: (host, done) => this.#leaseLinks.get(host)?.ping(done),
+      pingHost: (host, done) => {
+        const link = this.#leaseLinks.get(host);
+        if (link === undefined) done();
+        else link.ping(done);
+      },
       onReply: ({ host, lease: { vmBoot, gen }, releasedAtUs: intakeAtUs, bytes }) =>
         dispatch({
           kind: "forwarded",
@@ -121,7 +125,7 @@ export class GuestRoute {
       down: (conn) => {
         const host = hosts.get(conn);
         hosts.delete(conn);
-        if (host !== undefined) this.forwarder.setLease(host, null);
+        if (host !== undefined) this.forwarder.loseHost(host);
       },
     });
   }

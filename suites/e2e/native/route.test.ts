@@ -44,6 +44,7 @@ interface Client {
   send(request: string): void;
   /** Sends a request and waits for the next reply. */
   ask(): Promise<Reply>;
+  isClosed(): boolean;
 }
 
 async function start(t: Test, options: ClusterOptions): Promise<Cluster> {
@@ -58,7 +59,7 @@ async function start(t: Test, options: ClusterOptions): Promise<Cluster> {
   return cluster;
 }
 
-function dial(t: Test, { address, port }: Endpoint): Client & { isClosed(): boolean } {
+function dial(t: Test, { address, port }: Endpoint): Client {
   const socket = connect({ host: address, port, noDelay: true });
   t.teardown(() => socket.destroy());
   const replies: Reply[] = [];
@@ -184,6 +185,36 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
   t.ok((await farClient.ask()).address, "a connection moves from a jammed link to the trunk");
   const sentAtMs = monotonicMs();
   t.ok((await farClient.ask()).writtenAtMs - sentAtMs >= 45, "and then has the trunk's delay");
+});
+
+await t.test("a reply that waits behind a cut ends with its host", needsMount(), async (t) => {
+  // The standby does not take over before the heal, so the connection stays open.
+  const cluster = await start(t, { sites: "two", failureTimeout: "10s" });
+  const client = await served(t, cluster, 1);
+  const { address } = await client.ask();
+  const hasReplySince = (atMs: number): boolean =>
+    client.replies.some((reply) => reply.address === address && reply.writtenAtMs > atMs);
+  const jam = async () => {
+    const fault = await cluster.inject({ fault: "jam-link", on: "between-sites" });
+    const atMs = monotonicMs();
+    await cluster.run(100);
+    return { fault, atMs };
+  };
+  client.send("stream");
+  await waitFor(() => client.replies.length > 2);
+  const first = await jam();
+  await first.fault.heal();
+  await t.resolves(
+    waitFor(() => hasReplySince(first.atMs)),
+    "control: the replies of a living host arrive",
+  );
+
+  const second = await jam();
+  const loss = await cluster.inject({ fault: "cut-site-power", on: "a" });
+  await second.fault.heal();
+  await loss.heal();
+  await waitFor(() => client.isClosed());
+  t.notOk(hasReplySince(second.atMs), "those of a dead host do not");
 });
 
 await t.test("the peer carries a connection, within the same lease", needsMount(), async (t) => {

@@ -10,6 +10,7 @@ import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { type ForwardedReply, Forwarder, type LinkPath } from "../../../node/route/forwarder.ts";
+import { sharedLookup } from "../../../node/route/guest-lookup.ts";
 import { LeaseGate } from "../../../node/route/lease-gate.ts";
 import type { Hop } from "../../../node/route/transit.ts";
 import {
@@ -151,21 +152,70 @@ await t.test("clients are reset when their boot ends, or no host serves it", asy
   t.match(await once(dial().resume(), "error"), [{ code: "ECONNRESET" }]);
 });
 
-for (const close of ["end", "resetAndDestroy"] as const) {
+const LAST_ACTS = {
+  closes: (guest: Socket) => guest.end(),
+  resets: (guest: Socket) => guest.resetAndDestroy(),
+  "reports an I/O error": (guest: Socket) => guest.write("EIO"),
+};
+
+for (const [name, act] of Object.entries(LAST_ACTS)) {
   for (const hostState of ["lives", "is dead", "was replaced"] as const) {
-    await t.test(`a guest calls ${close}, and its host ${hostState}`, async (t) => {
+    await t.test(`a guest ${name}, and its host ${hostState}`, async (t) => {
       const pings: (() => void)[] = [];
       const { client, guest, forwarder, replies } = await connected(t, (done) => pings.push(done));
       client.on("error", () => undefined).on("end", () => client.end());
-      guest[close]();
+      act(guest);
       const answer = await waitFor(() => pings[0]);
-      if (hostState === "is dead") forwarder.setLease("a", null);
+      await sleep(SETTLE_MS);
+      t.same(replies, [], "nothing passes while the host exits");
+      if (hostState === "is dead") forwarder.loseHost("a");
       if (hostState === "was replaced") forwarder.resetConnections();
       answer();
-      if (hostState === "lives") await waitFor(() => forwarder.connectionCount === 0);
+      if (hostState === "lives") await waitFor(() => replies.length > 0);
       else await sleep(SETTLE_MS);
       t.equal(replies.length, hostState === "lives" ? 1 : 0, "packets that reached the client");
-      t.equal(forwarder.resetConnections(), hostState === "is dead" ? 1 : 0, "left to reset");
+      if (hostState === "is dead") t.equal(forwarder.resetConnections(), 1, "left to reset");
+      else if (!name.startsWith("reports")) await waitFor(() => forwarder.connectionCount === 0);
+    });
+  }
+}
+
+await t.test("a ping covers only the replies that were read before it", async (t) => {
+  const pings: (() => void)[] = [];
+  const { client, guest, forwarder } = await connected(t, (done) => pings.push(done));
+  const atClient = collect(client);
+  guest.write("stored");
+  const answer = await waitFor(() => pings[0]);
+  guest.write("EIO");
+  await sleep(SETTLE_MS);
+  answer();
+  await waitFor(() => atClient() !== "" && pings.length === 2);
+  forwarder.loseHost("a");
+  pings[1]?.();
+  await sleep(SETTLE_MS);
+  t.equal(atClient(), "stored");
+});
+
+for (const release of ["a heal", "a new path"] as const) {
+  for (const fate of ["lives", "revokes", "dies", "restarts", "is seen dead late"] as const) {
+    await t.test(`a reply waits for ${release}, and its host ${fate}`, async (t) => {
+      const { client, guest, forwarder, follow, lease, replies } = await connected(t);
+      const atClient = collect(client);
+      const jammed: (() => void)[] = [];
+      follow({ toGuest: [], toClient: [(_size, arrived) => jammed.push(arrived)] });
+      guest.write("reply");
+      const heal = await waitFor(() => jammed[0]);
+      if (fate === "revokes") forwarder.setLease("a", null);
+      if (fate === "dies" || fate === "restarts") forwarder.loseHost("a");
+      if (fate === "restarts")
+        forwarder.setLease("a", { ...lease, vmBoot: { id: "3".repeat(32), n: 2 } });
+      if (release === "a heal") heal();
+      else follow(CLEAR_PATH);
+      // A switch that runs late reads the end of the lease's connection after the padding.
+      if (fate === "is seen dead late") forwarder.loseHost("a");
+      const isAlive = fate === "lives" || fate === "revokes";
+      await (isAlive ? waitFor(() => atClient() !== "") : sleep(SETTLE_MS));
+      t.same([atClient(), replies.length], isAlive ? ["reply", 1] : ["", 0]);
     });
   }
 }
@@ -196,6 +246,24 @@ await t.test("a revocation that is read one turn after a reply still stops it", 
     await turn();
     t.equal(hasPassed, !isRevoked);
   }
+});
+
+await t.test("connections share a lookup, in their order, unless it has failed", async (t) => {
+  const open: ((error: Error | null, address: string) => void)[] = [];
+  const lookup = sharedLookup((_name, _options, done) => open.push(done));
+  const answers: string[] = [];
+  const ask = (name: string): void =>
+    lookup("host-a", {}, (error, address) => answers.push(`${name} ${error?.message ?? address}`));
+  ask("early");
+  open[0]?.(new Error("unknown"), "");
+  await waitFor(() => answers.length === 1);
+  ask("first");
+  ask("second");
+  open[1]?.(null, "found");
+  ask("third");
+  await waitFor(() => answers.length === 4);
+  t.same(answers, ["early unknown", "first found", "second found", "third found"]);
+  t.equal(open.length, 2);
 });
 
 await t.test("a route lease survives the wire, and a malformed one is refused", async (t) => {

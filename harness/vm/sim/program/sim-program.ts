@@ -176,7 +176,7 @@ export class SimProgram implements GuestProgram {
     const requests = client.decoder.push(this.#nic.receive(segment));
     invariant(requests.ok, "simulated clients speak the Redis protocol");
     for (const request of requests.value)
-      this.#gate.admitRequest(() => this.#serve(session, client, wordsOf(request)));
+      this.#gate.admit(() => this.#serve(session, client, wordsOf(request)));
   }
 
   #serve(session: SessionId, client: Client, words: readonly string[]): void {

@@ -78,4 +78,19 @@ export const BRIDGE_MUTATIONS: readonly Mutation[] = [
       suite: "suites/node/route/forwarder.test.ts",
     },
   },
+  {
+    name: "a dead host's reply arrives after the heal",
+    rule: "RT7",
+    edits: [
+      {
+        file: "node/route/forwarder.ts",
+        find: "    this.#lastLeases.delete(host);\n",
+        replace: "",
+      },
+    ],
+    beyondPlans: {
+      why: "The simulator forwards no sockets",
+      suite: "suites/node/route/forwarder.test.ts",
+    },
+  },
 ];
