@@ -12,11 +12,13 @@ import { hangUp } from "./conversation.ts";
 export const IMAGE_REFUSAL_MS = 250;
 /** A failure ends all connections in one step, and their ends arrive within this time. */
 const SAME_FAILURE_MS = 20;
-/** The longest that a witness may keep a guest from its next connection. */
+/** The longest that a witness may keep a guest from its next connection, on a short link. */
 const WITNESS_AHEAD_MS = 250;
 
 /** `refused`: the connection ended before the FIN, or was never made. */
 type Ending = "answered" | "refused" | "reset";
+/** `unwitnessed`: a reset that came after the witness had left, and so proves nothing. */
+type Witnessed = Ending | "unwitnessed";
 
 /**
  * Returns a ping, which rejects unless the guest answers.
@@ -26,16 +28,29 @@ type Ending = "answered" | "refused" | "reset";
  * connection, the witness, stays open.
  *
  * An older witness proves most, since a failure reaches it first. But it blocks a guest that serves
- * one connection at a time, so it goes second once a ping has waited behind it.
+ * one connection at a time, so it goes second once a ping has waited behind it. Connections may
+ * overtake each other, so no witness stays for longer than the ping's patience.
  */
 export function emptyConnectionPing(definition: PingDefinition, dial: Dial): () => Promise<void> {
+  const leastMs = WITNESS_AHEAD_MS + (definition.imageBytes === undefined ? 0 : IMAGE_REFUSAL_MS);
   let answersByReset = false;
   let mayBeSerial = false;
-  const leave = (): Promise<Ending> => connectAndLeave(definition, dial());
+  let patienceMs = leastMs;
+  const leave = (stream = dial()): Promise<Ending> => connectAndLeave(definition, stream);
   const leaveWithWitness = async (): Promise<Ending> => {
-    const ending = mayBeSerial ? null : await leaveBehindWitness(definition, dial);
-    mayBeSerial = ending === null;
-    return ending ?? leaveBeforeWitness(definition, dial);
+    for (;;) {
+      const sentAt = performance.now();
+      const ending = mayBeSerial
+        ? await leaveBeforeWitness(dial, leave, patienceMs)
+        : await leaveBeside(dial(), leave, patienceMs);
+      if (ending !== "unwitnessed") {
+        patienceMs = Math.max(leastMs, Math.min(patienceMs, 2 * (performance.now() - sentAt)));
+        return ending;
+      }
+      // The link may be longer than the patience.
+      if (mayBeSerial) patienceMs *= 2;
+      mayBeSerial = true;
+    }
   };
   return async () => {
     let ending = answersByReset ? "reset" : await leave();
@@ -47,36 +62,38 @@ export function emptyConnectionPing(definition: PingDefinition, dial: Dial): () 
   };
 }
 
-/** Null if the ping has waited for too long. */
-function leaveBehindWitness(definition: PingDefinition, dial: Dial): Promise<Ending | null> {
-  const withinMs = WITNESS_AHEAD_MS + (definition.imageBytes === undefined ? 0 : IMAGE_REFUSAL_MS);
-  return leaveBeside(dial(), () =>
-    Promise.race([connectAndLeave(definition, dial()), pause(withinMs, null, { ref: false })]),
-  );
-}
-
-async function leaveBeforeWitness(definition: PingDefinition, dial: Dial): Promise<Ending> {
+async function leaveBeforeWitness(
+  dial: Dial,
+  leave: (stream: Duplex) => Promise<Ending>,
+  patienceMs: number,
+): Promise<Witnessed> {
   const stream = dial();
   const ended = endOf(stream);
+  const leaveIfOpen = async (): Promise<Ending> => (stream.destroyed ? "refused" : leave(stream));
   try {
     if ((await Promise.race([ended, untilEstablished(stream)])) === "refused") return "refused";
-    return await leaveBeside(dial(), async () =>
-      stream.destroyed ? "refused" : connectAndLeave(definition, stream),
-    );
+    return await leaveBeside(dial(), leaveIfOpen, patienceMs);
   } finally {
     hangUp(stream);
   }
 }
 
-/** `reset` only if the witness has outlived it. Closes the witness. */
-async function leaveBeside<Result extends Ending | null>(
+/** `reset` only if the witness has outlived it. Closes the witness, at the latest after the patience. */
+async function leaveBeside(
   witness: Duplex,
-  leave: () => Promise<Result>,
-): Promise<Result | "refused"> {
+  leave: () => Promise<Ending>,
+  patienceMs: number,
+): Promise<Witnessed> {
   const ended = endOf(witness.resume());
   try {
     if ((await Promise.race([ended, untilEstablished(witness)])) === "refused") return "refused";
-    const ending = await leave();
+    const leaving = leave();
+    const ending = await Promise.race([leaving, pause(patienceMs, null, { ref: false })]);
+    if (ending === null) {
+      hangUp(witness);
+      const late = await leaving;
+      return late === "reset" ? "unwitnessed" : late;
+    }
     if (ending !== "reset") return ending;
     // After a stall of this process a timer fires before pending input is read, so it takes two.
     const outlived = pause(SAME_FAILURE_MS).then(() => pause(1, ending));

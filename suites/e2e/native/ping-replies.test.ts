@@ -7,6 +7,7 @@ import { within } from "../../../harness/bed/process/deadline.ts";
 import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import type { Dial, PingDefinition } from "../../../node/native/ping/contract.ts";
 import { openPing } from "../../../node/native/ping/ping.ts";
+import { waitFor } from "../../support/command.ts";
 
 const BARE: PingDefinition = { ping: "", ready: null };
 const QUIET = "caching_sha2_password";
@@ -69,6 +70,46 @@ for (const ending of ["end", "resetAndDestroy"] as const) {
     }
   });
 }
+
+await t.test("a witness that overtakes its ping does not block such a server", async (t) => {
+  const waiting: Socket[] = [];
+  let served = 0;
+  let isOvertaken = false;
+  const serveNext = (): void => {
+    const [socket] = waiting;
+    const leave = (): void => {
+      socket?.resetAndDestroy();
+      served += 1;
+      waiting.shift();
+      serveNext();
+    };
+    if (socket?.readableEnded === true) leave();
+    else socket?.resume().on("end", leave);
+  };
+  const enter = (socket: Socket): void => {
+    if (waiting.push(socket) === 1) serveNext();
+  };
+  const dial = await serve(t, (socket) => {
+    if (isOvertaken) setTimeout(enter, 100, socket);
+    else enter(socket);
+    isOvertaken = false;
+  });
+  const blocks = (): Error => new Error("the ping blocks the server");
+  const session = await within(openPing(BARE, dial), 20_000, blocks);
+  await waitFor(() => waiting.length === 0);
+  const before = served;
+  isOvertaken = true;
+  await t.resolves(within(session.ping(), 20_000, blocks));
+  t.ok(served - before > 2, "the ping was repeated, since its witness had left");
+  await t.resolves(waitFor(() => waiting.length === 0));
+});
+
+await t.test("a reset is a reply on a link that is longer than a witness's patience", async (t) => {
+  const dial = await serve(t, (socket) => {
+    socket.resume().on("end", () => setTimeout(() => socket.resetAndDestroy(), 300));
+  });
+  await t.resolves(within(openPing(BARE, dial), 20_000, () => new Error("it has no reply")));
+});
 
 await t.test("a watching client leaves no HTTP connection open", async (t) => {
   const closings: Promise<unknown>[] = [];
