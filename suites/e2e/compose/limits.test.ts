@@ -10,7 +10,13 @@ t.setTimeout(options.timeout);
 
 const LINE = "limits --guest ./compose.yml#db --workload ./requests.http --json";
 /** One round trip leaves a slow machine ample room, and two alone miss the objective. */
-const QUESTION = "--rtt 130ms --objective requestp50<250ms";
+const RTT_MS = 130;
+const OBJECTIVE_MS = 250;
+const TRIPS_AFTER_FAILOVER = 2;
+/** The known round trips imply the median. A tail would measure the machine's other load. */
+const QUESTION = `--rtt ${RTT_MS}ms --objective requestp50<${OBJECTIVE_MS}ms`;
+/** A limit is a link that was tried. Below this share of the true one it is only a lower bound. */
+const LOCATED_SHARE = 0.75;
 
 await t.test("its round trips are counted, and its limit is tried", options, async (t) => {
   const { exitCode, stdout, stderr } = await faultline(`${LINE} ${QUESTION}`, copyOfGuestbook(t))
@@ -22,7 +28,12 @@ await t.test("its round trips are counted, and its limit is tried", options, asy
   t.has(curve?.besideDatabase, { roundTrips: { value: 1 }, readRoundTrips: { value: 0 } });
   t.has(curve?.afterFailover, { roundTrips: { value: 2 }, readRoundTrips: { value: 1 } });
   const limitMs = Number(curve?.afterFailover?.limitRttMs);
-  t.ok(limitMs > 0 && limitMs < 125, `a limit of ${limitMs} ms`);
+  // A write takes its round trips and a time of its own, which the point at `RTT_MS` shows.
+  const ownMs = Number(curve?.afterFailover?.estimate?.high) - TRIPS_AFTER_FAILOVER * RTT_MS;
+  const impliedMs = (OBJECTIVE_MS - ownMs) / TRIPS_AFTER_FAILOVER;
+  t.ok(ownMs > 0, `a write's own time is up to ${ownMs} ms`);
+  t.ok(limitMs >= LOCATED_SHARE * impliedMs, `a limit of ${limitMs} ms is near ${impliedMs} ms`);
+  t.ok(TRIPS_AFTER_FAILOVER * limitMs < OBJECTIVE_MS, "and its round trips meet the objective");
   t.ok(
     curve?.points.some(
       ({ answer, proxyDelayMs = 0 }) => answer === "yes" && proxyDelayMs >= limitMs,

@@ -10,7 +10,13 @@ import { faultline, waitFor } from "../../support/command.ts";
 import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { toHttp } from "../../support/outside/client.ts";
-import { compareEach, fault, liveCluster, workFolder } from "../../support/outside/comparison.ts";
+import {
+  BOTH_LANS,
+  compareEach,
+  fault,
+  liveCluster,
+  workFolder,
+} from "../../support/outside/comparison.ts";
 
 /** After an error, the application replies with 503 until the guest has been back for this long. */
 const RECONNECT_MS = 2_000;
@@ -52,6 +58,7 @@ await t.test("the application's wait counts", { ...needsMount(), timeout: 300_00
   t.ok(state.probeWrites - before.writes <= seconds + 1, "it sends one write a second");
 
   await compareEach(t, cluster, toHttp(`${origin}/hits/outside`), {
+    "both client networks are cut": BOTH_LANS,
     "the active host is killed": fault({ fault: "kill-host", on: "active" }),
   });
   const incident = (await status()).incidents?.findLast(({ stages }) => stages !== undefined);

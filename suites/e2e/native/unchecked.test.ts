@@ -45,9 +45,8 @@ await fullSizeTest("a guest that resets an empty connection serves", options, as
   );
   t.same(codes, [], "the probe raises no alert");
   t.equal(await get("/healthz"), "serving\n");
-  await compareEach(t, cluster, toCounter, {
-    "it crashes": fault({ fault: "crash-guest", on: "active" }, 0),
-  });
+  const crash = fault({ fault: "crash-guest", on: "active" }, 0);
+  await compareEach(t, cluster, toCounter, { "it crashes": crash }, { areBrief: true });
 });
 
 await t.test("a guest that never answers is not checked", options, async (t) => {

@@ -62,13 +62,17 @@ for (const flags of new Set([ONE_SITE, ...Object.values(FLAGS)])) {
         (VARIANTS[name] ?? [{ on: "active" }]).map((it) => ({ fault: name, ...it })),
       )
       .map((fields) => [Object.values(fields).join(" "), fault(fields)] as const);
-    await compareEach(t, cluster, toPostgres, Object.fromEntries(cases));
+    await compareEach(t, cluster, toPostgres, {
+      "both client networks are cut": BOTH_LANS,
+      ...Object.fromEntries(cases),
+    });
   });
 }
 
 await t.test("a frozen host, whose guest still answers pings", { ...options }, async (t) => {
   const cluster = await liveCluster(t, "--guest postgres", workFolder(t));
   await compareEach(t, cluster, toPostgres, {
+    "control: both client networks are cut": BOTH_LANS,
     "too briefly for the switch to notice": fault({ fault: "pause-host", on: "active" }, 280),
     "too briefly for a failover": fault({ fault: "pause-host", on: "active" }, 600),
     "until after a failover": fault({ fault: "pause-host", on: "active" }),

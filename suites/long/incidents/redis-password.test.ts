@@ -4,7 +4,13 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { waitFor } from "../../support/command.ts";
 import { needsMount } from "../../support/native.ts";
-import { compareEach, fault, liveCluster, workFolder } from "../../support/outside/comparison.ts";
+import {
+  BOTH_LANS,
+  compareEach,
+  fault,
+  liveCluster,
+  workFolder,
+} from "../../support/outside/comparison.ts";
 import {
   fillRedis,
   LOCKED_REDIS,
@@ -33,7 +39,10 @@ async function filledCluster(t: Test, known: string) {
 
 await t.test("with the password, the incident includes the load", options, async (t) => {
   const cluster = await filledCluster(t, REDIS_PASSWORD);
-  await compareEach(t, cluster, toLockedRedis, { "the active host is killed": KILL });
+  await compareEach(t, cluster, toLockedRedis, {
+    "both client networks are cut": BOTH_LANS,
+    "the active host is killed": KILL,
+  });
   const { incidents = [] } = await cluster.ask("status", {});
   t.ok(Number(incidents.at(-1)?.stages?.recoverMs) > REDIS_KEYS, "as a stage", { incidents });
 });

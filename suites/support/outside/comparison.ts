@@ -72,28 +72,36 @@ export async function liveCluster(t: Test, flags: string, cwd: string): Promise<
 /**
  * Runs the failures in turn, each as a test of its own. A cluster that sends a request file must
  * report the downtime of one client at site a. One that only pings must report for how long a
- * client at each site got no reply.
+ * client at each site got no reply. At least one failure must last long enough for `/healthz`,
+ * unless the caller states that all `areBrief`.
  */
 export async function compareEach(
   t: Test,
   cluster: ClusterClient,
   connect: Connect,
   failures: Readonly<Record<string, Failure>>,
+  { areBrief = false } = {},
 ): Promise<void> {
   const sendsWrites = (await cluster.ask("status", {})).application?.writes !== undefined;
   const addresses = cluster.file.clients.slice(0, sendsWrites ? 1 : undefined);
   const clients = addresses.map((at) => new OutsideClient(() => connect(at)));
   for (const client of clients) t.teardown(() => client.stop());
-  for (const [name, failure] of Object.entries(failures))
-    await t.test(name, { timeout: 300_000 }, (t) => compare(t, cluster, clients, failure));
+  let windows = 0;
+  for (const [name, failure] of Object.entries(failures)) {
+    await t.test(name, { timeout: 300_000 }, async (t) => {
+      if ((await compare(t, cluster, clients, failure)) > 0) windows += 1;
+    });
+  }
+  if (!areBrief) t.ok(windows > 0, `/healthz was asked during ${windows} outages`);
 }
 
+/** Returns how often `/healthz` was asked while it had to fail. */
 async function compare(
   t: Test,
   cluster: ClusterClient,
   clients: readonly OutsideClient[],
   failure: Failure,
-): Promise<void> {
+): Promise<number> {
   const health = new URL("/healthz", String(await cluster.ask("console", {})));
   const { incidents: earlier = [], application } = await untilCalm(cluster, clients);
   const calmAt = performance.now();
@@ -148,6 +156,7 @@ async function compare(
       `/healthz fails all ${during.length} times`,
     );
   t.ok((await fetch(health)).ok, "/healthz is 200 afterwards");
+  return during.length;
 }
 
 const lengthOf = ({ from, to }: Span): number => Math.round(to - from);
