@@ -46,6 +46,8 @@ export interface Evidence extends Recorded {
   readonly eventsOfAllVms?: readonly RunEvent[];
   /** The run was interrupted or broken, so only safety checks apply. */
   readonly isUnfinished: boolean;
+  /** The injections and heals. */
+  readonly faultEvents: readonly RunEvent[];
   readonly exits: readonly ProcessExit[];
   readonly injected: readonly TakenStep[];
   /** Null: every step was taken, or none. */
@@ -88,6 +90,7 @@ export function evidenceOf(recorded: Recorded, isUnfinished = false): Evidence {
     isUnfinished,
     lines,
     events,
+    faultEvents: own.filter(({ what }) => what === "fault"),
     exits: exitsOf(events),
     injected,
     missed,

@@ -199,7 +199,13 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
 const TOLERABLE_FLUSH_MS = 200;
 
 /** For each fault, the parts of the cluster that it impaired, and from when to when. */
-function impairmentsOf({ setup, injected, events, vm }: Evidence): readonly Impairment[] {
+function impairmentsOf({
+  setup,
+  injected,
+  events,
+  faultEvents,
+  vm,
+}: Evidence): readonly Impairment[] {
   const places: Places = { topology: setup.topology, resolve: (name) => name };
   return injected.flatMap(({ step, name: fault, target, on, at }) => {
     const definition = faultOf(fault);
@@ -209,7 +215,7 @@ function impairmentsOf({ setup, injected, events, vm }: Evidence): readonly Impa
     const parts =
       definition?.impairs({ ...step, on }, places) ?? impairedByCustom({ ...step, on }, places);
     const { damage, isPowerLoss = false, unnoticedMs = 0 } = definition ?? {};
-    const healed = healedAt({ fault, target, at }, events);
+    const healed = healedAt({ fault, target, at }, faultEvents);
     const to = damage === undefined ? healed : redundantAfter(healed, events);
     const isTolerable =
       "slowMs" in step && step.how === "slow" && Number(step.slowMs) <= TOLERABLE_FLUSH_MS;

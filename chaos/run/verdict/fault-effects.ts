@@ -11,12 +11,12 @@ const LINK_CUTS = ["refuse-link", "blackhole-link", "jam-link"];
 const PROMPT_CHANNELS = ["alink", "alink0", "alink1", "mgmt", "lan", "trunk", "wan"];
 
 export function effectOf(fault: FaultInstant, evidence: Evidence): FaultEffect {
-  const { setup, events, watchedTo } = evidence;
+  const { setup, faultEvents, watchedTo } = evidence;
   const { at } = fault;
   const spec = specOf(fault, evidence);
   if (spec !== undefined && onlySlows(spec)) return { failures: [], isRecurring: true };
   const failoverUs = 1_000 * setup.failoverMs;
-  const healed = healedAt(fault, events);
+  const healed = healedAt(fault, faultEvents);
   const channels = channelsOf(fault, evidence);
   const hitsClients = channels.includes("lan");
   if (spec?.fault === "flap-link") {
@@ -61,9 +61,9 @@ function channelsOf(fault: FaultInstant, evidence: Evidence): readonly string[] 
 
 /** The start of the first fault that only slows something, and is not healed by `at`. */
 function slowedFrom(at: Micros, evidence: Evidence): Micros {
-  const slowing = faultsOf(evidence.events).find((other) => {
+  const slowing = faultsOf(evidence.faultEvents).find((other) => {
     const spec = specOf(other, evidence);
-    return spec !== undefined && onlySlows(spec) && healedAt(other, evidence.events) > at;
+    return spec !== undefined && onlySlows(spec) && healedAt(other, evidence.faultEvents) > at;
   });
   return slowing?.at ?? Infinity;
 }

@@ -2,8 +2,10 @@
  * Checks that a plan's steps ran and took effect, and that the system converged after them. A
  * random plan (`swarm`) may skip steps, and its faults need not take effect.
  */
+
 import type { RawResult } from "../../../harness/check/checker.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
+import { byTime } from "../../../harness/check/recovery/gaps.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
@@ -74,17 +76,19 @@ export function checkUnfinishedWrites(
 ): readonly CheckResult[] {
   if (plan.swarm) return [];
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
+  const writes = operations.filter(({ f }) => f === "write" || f === "append" || f === "delete");
+  const during = byTime(writes, ({ invokedAt }) => invokedAt, closedAt);
   return aimed.map(({ step, target, at }) => {
-    const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
+    const count = during(at, at).filter((write) => closedAt(write) > at).length;
     const why = `${counted(count, "write was", "writes were")} in flight at ${nameOfStep(step)} of ${target}`;
     if (count === 0 && !isSimulated(plan.bed)) return notJudged("unfinished-write", why);
     return { name: "unfinished-write", verdict: count === 0 ? "unknown" : "pass", why };
   });
 }
 
-function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean {
-  if (f !== "write" && f !== "append" && f !== "delete") return false;
-  return invokedAt <= at && (end.kind === "info" || end.at > at);
+/** An indeterminate write may still take effect later, but its client has stopped waiting. */
+function closedAt({ end, abandonedAt = Number.POSITIVE_INFINITY }: Operation): Micros {
+  return end.kind === "info" ? abandonedAt : end.at;
 }
 
 export function checkConvergence(evidence: Evidence): RawResult {
