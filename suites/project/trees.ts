@@ -104,6 +104,26 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
     path: "chaos/planted-system.ts",
     source: 'import "../harness/systems/pair/planted-state.ts";\n',
   },
+  "the-judge-reads-only-the-record": {
+    path: "chaos/run/verdict/planted-vm.ts",
+    source: 'import "../../../harness/vm/planted-system.ts";\n',
+  },
+  "vms-know-no-system": {
+    path: "harness/vm/planted-system.ts",
+    source: 'import "../systems/pair/planted-state.ts";\n',
+  },
+  "guests-know-no-vm": {
+    path: "harness/guests/planted-vm.ts",
+    source: 'import "../vm/planted-system.ts";\n',
+  },
+  "servers-know-no-guest": {
+    path: "harness/servers/planted-guest.ts",
+    source: 'import "../guests/planted-vm.ts";\n',
+  },
+  "uses-know-no-other-use": {
+    path: "chaos/uses/ci/planted-use.ts",
+    source: 'import "../cluster/planted-state.ts";\n',
+  },
   "reports-read-records": {
     path: "reports/planted-rig.ts",
     source: 'import "../harness/rig/rig.ts";\n',

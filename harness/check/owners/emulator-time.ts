@@ -1,12 +1,13 @@
 /**
- * Finds the time that requests spent waiting for an emulated VM, while its hosts had done their part.
- * A real server would have taken a fraction of it, so it must not decide a verdict.
+ * Finds the time that requests spent waiting for an emulated VM that was busy, while its hosts had
+ * done their part. A real server would have taken a fraction of it, so it must not decide a verdict.
+ * A wait in an idle or a frozen VM is the application's.
  */
 
 import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
-import { type Gap, lengthOf } from "../recovery/gaps.ts";
+import { byTime, type Gap, lengthOf } from "../recovery/gaps.ts";
 import { outside } from "../recovery/pauses.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
@@ -20,37 +21,74 @@ const BROKEN = /^(ECONN|EPIPE|RESET|CLOSED|NOT_CONNECTED)/;
 /** An application that sheds load replies so at once, because of the requests that wait. */
 const OVERLOADED = /\b(429|503)\b/;
 
-type SpansOf = (cause: "guest" | "failover") => readonly Gap[];
+/**
+ * A VM reports its load every 2 s of its own clock, which stops during checkpoints. A report expires
+ * after three periods, so a longer silence does not count as work.
+ */
+const REPORT_LIFE_US = 6_000_000;
 
-/** The pieces of a wait that the VM has to answer for. They end once it idles after its last success. */
-function inGuestOf(
+type SpansOf = (cause: "guest" | "failover" | "emulation") => readonly Stretch[];
+
+/** The period before each report, with the share of it in which the processor was busy. */
+function loadIn(
   { events }: TimedRecord,
-  of: SpansOf,
   waits: readonly Wait[],
-): (wait: Gap) => readonly Gap[] {
-  const load = eventsNamed(events, "guest-load").at(-1);
-  const idleSince = load?.isBusy === true ? Number.POSITIVE_INFINITY : (load?.at ?? 0);
-  const workedUntil = Math.max(
-    waits.findLast(({ error }) => error === undefined)?.to ?? 0,
-    idleSince,
-  );
-  const ofGuest = of("guest").flatMap((span) => outside(span, of("failover")));
-  return (wait) =>
-    ofGuest
-      .map(({ from, to }) => ({
-        from: Math.max(from, wait.from),
-        to: Math.min(to, wait.to, workedUntil),
-      }))
-      .filter(({ from, to }) => to > from);
+): readonly Required<Omit<Stretch, "detail">>[] {
+  const reports = eventsNamed(events, "guest-load");
+  const servedAt = waits.findLast(({ error }) => error === undefined)?.to ?? 0;
+  return reports.map(({ at, isBusy, busyShare }, index) => {
+    const from = Math.max(reports[index - 1]?.at ?? 0, at - REPORT_LIFE_US);
+    if (busyShare !== undefined) return { from, to: at, share: busyShare };
+    // Release 0.10.0 reported only changes. The next one, or a reply, shows that the VM still ran.
+    return { from, to: reports[index + 1]?.at ?? servedAt, share: isBusy === true ? 1 : 0 };
+  });
 }
 
+/** The times in which the hosts had done their part. */
+function guestTimeOf(of: SpansOf): readonly Gap[] {
+  return of("guest").flatMap((span) => outside(span, of("failover")));
+}
+
+function within<Piece extends Gap>(pieces: readonly Piece[], period: Gap): Piece[] {
+  return pieces
+    .map((it) => ({ ...it, from: Math.max(it.from, period.from), to: Math.min(it.to, period.to) }))
+    .filter(({ from, to }) => to > from);
+}
+
+function totalOf(pieces: readonly Stretch[]): Micros {
+  return pieces.reduce((sum, piece) => sum + (piece.share ?? 1) * lengthOf(piece), 0);
+}
+
+/** Joins those that overlap. */
+function joined(gaps: readonly Gap[]): readonly Gap[] {
+  const all: { from: Micros; to: Micros }[] = [];
+  for (const { from, to } of gaps.toSorted((left, right) => left.from - right.from)) {
+    const last = all.at(-1);
+    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
+    else all.push({ from, to });
+  }
+  return all;
+}
+
+/** Of the waits in each reported period, the emulator owns as much as the VM was busy for. */
 export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
   if (!record.setup.isEmulated) return [];
   const waits = waitsIn(record.lines);
-  const inGuest = inGuestOf(record, of, waits);
   // Each reply waits so long for the standby on any server.
   const roundTripUs = 2_000 * record.plan.topology.linkDelayMs;
-  return waits.flatMap(({ from, to }) => inGuest({ from, to: to - roundTripUs }));
+  const waited = joined(waits.map(({ from, to }) => ({ from, to: to - roundTripUs })));
+  const waitedIn = byTime(
+    waited,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
+  const guestTime = guestTimeOf(of);
+  return loadIn(record, waits).flatMap((period) => {
+    const running = within(guestTime, period);
+    const pieces = running.flatMap((piece) => within(waitedIn(piece.from, piece.to), piece));
+    const share = Math.min(1, (period.share * totalOf(running)) / totalOf(pieces));
+    return share > 0 ? pieces.map((piece) => ({ ...piece, share })) : [];
+  });
 }
 
 /** The wait of each operation that failed because the VM had fallen behind. */
@@ -59,16 +97,24 @@ export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly St
   const { lines } = record;
   const waits = waitsIn(lines);
   const served = waits.filter(({ error }) => error === undefined);
-  const inGuest = inGuestOf(record, of, waits);
+  const guestTime = guestTimeOf(of);
   const calm = { from: phaseStart(lines, "calm") ?? 0, to: phaseStart(lines, "fault") ?? 0 };
   const usualUs = served
     .filter(({ from, to }) => from >= calm.from && to <= calm.to)
     .reduce((longest, wait) => Math.max(longest, lengthOf(wait)), 0);
   const prompt = served.filter((wait) => lengthOf(wait) <= usualUs);
-  // The VM had kept it for longer than any of the baseline, and served no later one promptly.
-  const isBehindWith = (wait: Gap, at: Micros): boolean =>
-    inGuest(wait).some(({ from, to }) => from + usualUs < at && at <= to) &&
-    !prompt.some(({ from, to }) => from > wait.from && to <= at);
+  // The VM had kept it for longer than any of the baseline, was busy for most of that time, and
+  // served no later one promptly.
+  const isBehindWith = (wait: Gap, at: Micros): boolean => {
+    if (wait.to < at || wait.from + usualUs >= at) return false;
+    const soFar = { from: wait.from, to: at };
+    const kept = within(guestTime, soFar);
+    return (
+      kept.some(({ from, to }) => from + usualUs < at && at <= to) &&
+      2 * totalOf(within(of("emulation"), soFar)) >= totalOf(kept) &&
+      !prompt.some(({ from, to }) => from > wait.from && to <= at)
+    );
+  };
   const failed = waits.filter(({ error }) => error !== undefined && !BROKEN.test(error));
   const late = failed.filter((failure) =>
     (OVERLOADED.test(failure.error ?? "") ? waits : [failure]).some((wait) =>

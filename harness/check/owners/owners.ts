@@ -39,10 +39,10 @@ const CAUSES = {
 
 interface Finder {
   readonly owner: Owner;
-  /** @param of the spans of the two causes that others are cut from */
+  /** @param of the spans of the causes that others are cut from */
   find(
     record: TimedRecord,
-    of: (cause: "guest" | "failover") => readonly Stretch[],
+    of: (cause: "guest" | "failover" | "emulation") => readonly Stretch[],
   ): readonly Stretch[];
 }
 

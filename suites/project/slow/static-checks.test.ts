@@ -25,6 +25,7 @@ const PLANTED = {
   "chaos/right/leaf.ts": "export {};\n",
   "chaos/right/up.ts": 'import "../left/down.ts";\n',
   "harness/systems/pair/planted-state.ts": "export {};\n",
+  "chaos/uses/cluster/planted-state.ts": "export {};\n",
   "harness/record/planted-dead.ts": "export const dead = 1;\n",
   "harness/record/types.ts":
     "export const RECORD_SCHEMA = 1;\n\nexport const plantedDeadExport = 2;\n",

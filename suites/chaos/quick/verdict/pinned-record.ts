@@ -37,6 +37,8 @@ const EDITS: Readonly<Record<string, Edit>> = {
     const event = { at: 0, source: "harness", ...(JSON.parse(fields) as object) } as RunEvent;
     return { events: [...events, event] };
   },
+  /** Leaves out the events of this name. */
+  drop: ({ events }, name) => ({ events: events.filter(({ what }) => what !== name.trim()) }),
   "empty-read-back": ({ lines }) => {
     const reads = new Set(
       lines.flatMap((line) => (line.type === "invoke" && line.role === "readback" ? line.op : [])),

@@ -36,14 +36,25 @@ const serves = (ms: number, host: string) => [
 const setup = { failoverMs: 400, failureTimeoutMs: 200, hostsVms: true, isEmulated: true };
 type Request = readonly [sentMs: number, endedMs: number, error?: string];
 
+/** One report every 2 s, with these shares. */
+const loadFrom = (ms: number, shares: readonly number[]) =>
+  shares.map((busyShare, index) =>
+    event(ms + 2_000 * (index + 1), "host b", "guest-load", { busyShare }),
+  );
+
 /** Host a dies at 1 s. A request of the baseline takes 50 ms. */
-function verdictOf(takeoverMs: number, requests: readonly Request[], resets = 0, isBusy = false) {
+function verdictOf(
+  takeoverMs: number,
+  requests: readonly Request[],
+  resets = 0,
+  load = [1, 1, 1, 0],
+) {
   const events = [
     event(0, "harness", "guest", { isCheckpointed: true }),
     ...serves(0, "a"),
     event(1_000, "harness", "exit", { process: "a" }),
     ...serves(takeoverMs, "b"),
-    event(takeoverMs + 2_000, "host b", "guest-load", { isBusy }),
+    ...loadFrom(takeoverMs, load),
     event(60_000, "switch s1", "sessions-reset", { count: resets }),
   ];
   const all: Request[] = [[100, 150], ...requests];
@@ -83,8 +94,37 @@ await t.test("only a wait for the VM makes a failed request unknown", async (t) 
   t.equal(verdictOf(1_200, [[3_000, 3_040, "500"], later]), "fail", "a prompt error");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "ECONNRESET"], later]), "fail", "a reset");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later], 1), "fail", "a reset behind it");
-  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]]), "fail", "it never replied again");
-  t.equal(verdictOf(1_200, [[1_000, 6_000, "TIMEOUT"]], 0, true), "unknown", "it stayed busy");
+  const timeout: Request = [1_000, 6_000, "TIMEOUT"];
+  t.equal(verdictOf(1_200, [timeout]), "unknown", "it stayed busy");
+  t.equal(verdictOf(1_200, [timeout], 0, [0, 0, 0]), "fail", "it never replied again");
+  t.equal(verdictOf(1_200, [timeout, later], 0, [0.1, 0.1, 0.1]), "fail", "it hung in an idle VM");
+  t.equal(verdictOf(1_200, [timeout], 0, [1]), "fail", "it froze while it was busy");
+});
+
+await t.test("the emulator owns as much of a wait as the VM reports to be busy", async (t) => {
+  const ownedMs = (reports: readonly RunEvent[], [sent, ended]: Request = [0, 30_000]) => {
+    const events = [
+      event(0, "harness", "guest", { isCheckpointed: true }),
+      ...serves(0, "b"),
+      ...reports,
+      event(40_000, "harness", "teardown"),
+    ];
+    const lines = [
+      { type: "invoke", op: 1, at: 1_000 * sent },
+      { type: "ok", op: 1, at: 1_000 * ended },
+    ] as HistoryLine[];
+    const spans = recordWith({ setup, lines, events }).timeline("emulation");
+    return spans.reduce((sum, { from, to, share = 1 }) => sum + (share * (to - from)) / 1_000, 0);
+  };
+  t.equal(ownedMs([]), 0, "no evidence");
+  t.equal(ownedMs(loadFrom(0, [1, 0.5, 0, 0])), 3_000);
+  t.equal(ownedMs(loadFrom(0, [0.25]), [100, 400]), 300, "a short wait in a mostly idle period");
+  t.equal(ownedMs(loadFrom(0, [1])), 2_000, "nothing after the last report");
+  t.equal(ownedMs([...loadFrom(0, [1]), ...loadFrom(27_000, [1])]), 8_000, "a late report");
+  const changes = [true, false].map((isBusy, index) =>
+    event(6_000 + 10_000 * index, "host b", "guest-load", { isBusy }),
+  );
+  t.equal(ownedMs(changes), 16_000, "release 0.10.0 reported only changes");
 });
 
 await t.test("the wait for a lost or distant standby is not the emulator's", async (t) => {
@@ -99,6 +139,7 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
       step: 1,
     }),
     event(1_700, "host a", "page", { right: "sole", gen: "g", n: 2 }),
+    ...loadFrom(0, [1]),
     event(9_000, "harness", "teardown"),
   ];
   const lines = [
@@ -108,7 +149,7 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
   const plan = { ...PLAN, topology: { ...PLAN.topology, linkDelayMs: 20 } };
   const { timeline } = recordWith({ plan, setup, lines, events });
   t.same(timeline("emulation"), [
-    { from: 1_700_000, to: 1_760_000, cause: "emulation", owner: "emulator" },
+    { from: 1_700_000, to: 1_760_000, share: 1, cause: "emulation", owner: "emulator" },
   ]);
   t.same(timeline("failover"), [{ from: 1e6, to: 1_700_000, cause: "failover", owner: "pair" }]);
 });

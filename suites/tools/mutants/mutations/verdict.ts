@@ -2,9 +2,11 @@
 import type { Mutation } from "./mutation.ts";
 
 const EXCUSES = "chaos/run/verdict/excuses.ts";
-const DISTURBANCES = "chaos/run/verdict/disturbances.ts";
-const LOST_NODE = "chaos/run/verdict/lost-node.ts";
-const PROMISES = "chaos/run/verdict/promises.ts";
+const DISTURBANCES = "harness/check/owners/disturbances.ts";
+const OWNERS = "harness/check/owners/owners.ts";
+const EMULATOR = "harness/check/owners/emulator-time.ts";
+const MISSES = "chaos/run/verdict/misses.ts";
+const EVIDENCE = "chaos/run/verdict/evidence.ts";
 const CONCERNS = "harness/check/concerns.ts";
 
 function mutant(name: string, file: string, find: string, replace: string): Mutation {
@@ -13,53 +15,52 @@ function mutant(name: string, file: string, find: string, replace: string): Muta
   return { name, rule: "excuses", edits: [{ file, find, replace }], beyondPlans };
 }
 
+function withoutFinder(name: string, finder: string): Mutation {
+  return mutant(name, OWNERS, `disturbances.${finder}`, "() => []");
+}
+
 export const VERDICT_MUTATIONS: readonly Mutation[] = [
-  mutant("a starved machine excuses nothing", DISTURBANCES, "starvationIn,", ""),
+  withoutFinder("a starved machine excuses nothing", "starvationIn"),
   mutant(
     "every machine counts as starved",
     DISTURBANCES,
     "const [starved]",
     "const [starved = {}]",
   ),
-  mutant("an outage of the real link excuses nothing", DISTURBANCES, "linkOutageIn,", ""),
+  withoutFinder("an outage of the real link excuses nothing", "linkOutagesIn"),
   mutant(
     "a disturbance excuses a far longer miss",
-    EXCUSES,
+    MISSES,
     "coveredUs >= Math.min(excessUs, to - from)",
     "true",
   ),
-  mutant(
-    "a disturbance excuses a miss at any time",
-    EXCUSES,
-    "accountsFor(spans, miss, share)",
-    "true",
-  ),
+  mutant("a disturbance excuses a miss at any time", EXCUSES, "accountsFor(spans, miss)", "true"),
   {
-    ...mutant("a stall before the fault excuses nothing", DISTURBANCES, "stallIn,", ""),
+    ...withoutFinder("a stall before the fault excuses nothing", "stallsIn"),
     beyondPlans: {
       why: "Only real hosts stall",
       suite: "suites/chaos/quick/verdict/stalled.test.ts",
     },
   },
-  mutant("a fault that did not act excuses nothing", DISTURBANCES, "idleFaultIn,", ""),
+  withoutFinder("a fault that did not act excuses nothing", "idleFaultIn"),
   mutant(
     "every fault counts as not having acted",
-    DISTURBANCES,
-    " && proof?.hasBitten === false",
+    EVIDENCE,
+    " && injected.proof?.hasBitten === false",
     "",
   ),
   mutant(
     "a fault that did not act excuses the downtime of another",
     DISTURBANCES,
-    "idle.length === injected.length",
+    "record.injected.every(({ isIdle }) => isIdle)",
     "true",
   ),
   mutant("a fault that did not act excuses a random plan", DISTURBANCES, " || plan.swarm", ""),
   mutant(
     "a disturbance excuses lost data",
     EXCUSES,
-    "explained === concern",
-    'concern !== "exits"',
+    "!concerns.includes(concern)",
+    '!concerns.includes(concern === "data" ? "time" : concern)',
   ),
   mutant(
     "a disturbance excuses an exit",
@@ -73,34 +74,35 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     'maxLostWrites: "data"',
     'maxLostWrites: "time"',
   ),
+  withoutFinder("a run that stopped at an exit is blamed for no recovery", "lostNodeIn"),
   mutant(
-    "a run that stopped at an exit is blamed for no recovery",
-    LOST_NODE,
-    "exited === undefined",
-    "true",
+    "every run counts as stopped at an exit",
+    DISTURBANCES,
+    "const [missed]",
+    'const [missed = { at: 0, exited: "a" }]',
   ),
-  mutant("every run counts as stopped at an exit", LOST_NODE, " || exited === undefined", ""),
   mutant(
     "a system must recover from faults beyond its promises",
-    PROMISES,
+    EVIDENCE,
     'step.budget === "outside"',
     "false",
   ),
   mutant(
     "every fault counts as beyond the promises",
-    PROMISES,
+    EVIDENCE,
     '"budget" in step && step.budget === "outside"',
     "true",
   ),
-  mutant("a late job excuses nothing", DISTURBANCES, "lateJobIn,", ""),
-  mutant("a late job spans the whole run", DISTURBANCES, "to: endOfJob(job, evidence)", "to: 1e15"),
-  mutant("stranded clients excuse nothing", DISTURBANCES, "strandedIn,", ""),
-  mutant("all clients count as stranded", DISTURBANCES, "own)?.at ?? never", "own)?.at ?? 0"),
-  mutant("a rate limit excuses nothing", DISTURBANCES, "rateLimitIn,", ""),
+  withoutFinder("a late job excuses nothing", "lateJobsIn"),
+  mutant("a late job spans the whole run", DISTURBANCES, "to: endOfJob(job, record)", "to: 1e15"),
+  withoutFinder("stranded clients excuse nothing", "strandedIn"),
+  mutant("all clients count as stranded", DISTURBANCES, "site)?.at ?? NEVER", "site)?.at ?? 0"),
+  withoutFinder("a rate limit excuses nothing", "rateLimitIn"),
   mutant(
     "every error counts as a rate limit",
     DISTURBANCES,
     "isRateLimited({ kind: type, error })",
     "true",
   ),
+  mutant("an idle emulator excuses a hang", EMULATOR, "share: busyShare", "share: 1"),
 ];
