@@ -54,6 +54,7 @@ export function conditionsOf(
     accelerator: eventsNamed(events, "guest").find(({ mount }) => mount === "kvm")?.mount,
     workload: workload.name,
     steps: stepsDigest && `#${stepsDigest}`,
+    failovers: plan.failovers,
     ...optionsOf("option", topology.options),
     // A random plan draws the others from its seed.
     ...(!swarm && { ...changedIn(topology), ...loadOf(workload) }),

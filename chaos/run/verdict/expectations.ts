@@ -5,6 +5,7 @@
 
 import type { RawResult } from "../../../harness/check/checker.ts";
 import { isAnnouncement, resetsIn } from "../../../harness/check/events.ts";
+import { byTime } from "../../../harness/check/recovery/gaps.ts";
 import { firstReturnAfter } from "../../../harness/check/recovery/redundancy-reports.ts";
 import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
@@ -19,6 +20,8 @@ import {
 } from "../../../harness/record/types.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { type Expectations, limitFor } from "../../plan/expectations-schema.ts";
+import { isFaultStep } from "../../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
 import { compareTime } from "./gates.ts";
 
 /** A fault of the run, in the order of the steps. */
@@ -76,6 +79,32 @@ export function checkExpectations(input: ExpectationInput): readonly RawResult[]
   ];
   if (found.length === 0) return [{ name, verdict: "pass", why: "" }];
   return found.map((one) => ({ name, ...(isFailed(one) && { concern: "outcome" }), ...one }));
+}
+
+/** In a series, the expectations apply from each fault to the next step, but for three. */
+export function checkEachFailover(
+  input: Omit<ExpectationInput, "faults"> & { readonly faults: Evidence["injected"] },
+): readonly RawResult[] {
+  const { interruptionMaxMs, alerts, unserved, ...each } = input.expect;
+  const during = byTime(beforeTeardown(input.events), ({ at }) => at);
+  const announcements = input.events.filter(isAnnouncement);
+  const rounds = input.faults.flatMap((fault, index) => {
+    if (!isFaultStep(fault.step)) return [];
+    const own = during(fault.at, (input.faults[index + 1]?.at ?? Infinity) - 1);
+    // A boot that was announced before is not a new one.
+    const events = [...announcements.filter(({ at }) => at < fault.at).slice(-1), ...own];
+    return [checkExpectations({ ...input, expect: each, faults: [fault], events })];
+  });
+  const missed = rounds.flatMap((found, index) =>
+    found.filter(isDoubtful).map((one) => ({ ...one, why: `failover ${index + 1}: ${one.why}` })),
+  );
+  const { min = 0, max = 0 } =
+    typeof unserved === "object" ? unserved : { min: unserved, max: unserved };
+  const total = { min: min * rounds.length, max: max * rounds.length };
+  const ofRun = { interruptionMaxMs, alerts, unserved: unserved === undefined ? unserved : total };
+  const expect = Object.fromEntries(Object.entries(ofRun).filter(([, it]) => it !== undefined));
+  const shown = missed.length > 0 ? missed : (rounds.at(-1) ?? []);
+  return [...shown, ...checkExpectations({ ...input, expect })];
 }
 
 /** The failure that is hardest to excuse stands for all. */

@@ -14,7 +14,7 @@ import { checkReplies } from "../../../harness/check/replies.ts";
 import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, RunEvent } from "../../../harness/record/types.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { checkExpectations } from "./expectations.ts";
+import { checkEachFailover, checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
 import { checkOwnCalls } from "./gates.ts";
 import { checkProcesses } from "./processes.ts";
@@ -36,9 +36,10 @@ const REGISTRY: readonly RunChecker<Facts>[] = [
   },
   {
     name: "expectations",
-    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, all }) => {
+    check: ({ plan: { bed, expect, failovers }, events, injected, figures: { recovery }, all }) => {
       const operations = countOperations(all.filter(isUndeclined));
-      return checkExpectations({ bed, expect, events, faults: injected, recovery, operations });
+      const check = failovers === undefined ? checkExpectations : checkEachFailover;
+      return check({ bed, expect, events, faults: injected, recovery, operations });
     },
   },
   { name: "own-calls", check: ({ figures }) => checkOwnCalls(figures) },

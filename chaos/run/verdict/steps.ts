@@ -46,9 +46,15 @@ export function checkFaults({ plan, setup, injected, missed, events, vm }: Evide
     ...(missed === null ? [] : [`step ${describeMissed(missed)}`]),
   ];
   const ran = `${injected.length} of ${plan.steps.length} steps ran`;
-  if (injected.length === plan.steps.length && problems.length === 0)
-    return { name, verdict: "pass", why: `${ran}; ${injected.map(describe).join("; ")}` };
-  return { name, verdict: "unknown", why: [...problems, ran].join("; ") };
+  // A series passes over a move that is not needed, and its steps are too many to list.
+  const left = plan.steps.length - injected.length - eventsNamed(events, "passed-over").length;
+  const few = (texts: readonly string[]): readonly string[] =>
+    plan.failovers === undefined || texts.length <= 2
+      ? texts
+      : [...texts.slice(0, 2), `and ${texts.length - 2} more`];
+  if (left === 0 && problems.length === 0)
+    return { name, verdict: "pass", why: [ran, ...few(injected.map(describe))].join("; ") };
+  return { name, verdict: "unknown", why: [...few(problems), ran].join("; ") };
 }
 
 /** A move counts only if another host resumed the VM, or a host exited before it could. */
@@ -74,7 +80,7 @@ export function checkUnfinishedWrites(
   { plan, injected }: Evidence,
   operations: readonly Operation[],
 ): readonly CheckResult[] {
-  if (plan.swarm) return [];
+  if (plan.swarm || plan.failovers !== undefined) return [];
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
   const writes = operations.filter(({ f }) => f === "write" || f === "append" || f === "delete");
   const during = byTime(writes, ({ invokedAt }) => invokedAt, closedAt);
@@ -109,6 +115,12 @@ export function checkConvergence(evidence: Evidence): RawResult {
   const when = missed?.step.when ?? null;
   if (missed !== null && when !== null && isRequired(when) && budget === "inside") {
     const last = injected.at(-1);
+    const { hosts = "" } = events.findLast(({ what }) => what.endsWith("converged")) ?? {};
+    const done = injected.filter(({ step }) => isFaultStep(step)).length;
+    if (plan.failovers !== undefined)
+      return failure(
+        `the series ended at failover ${done} of ${plan.failovers}: no steady, redundant service within ${deadlineMs} ms (${String(hosts)})`,
+      );
     const why =
       setup.isRandomOnServer && last !== undefined
         ? `no recovery after ${nameOfStep(last.step)} of ${last.target} (step ${missed.number - 1}), with every fault healed; --deadline sets the wait`
