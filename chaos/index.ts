@@ -40,6 +40,7 @@ export type {
   Divergence,
   EventName,
   FailedReplies,
+  Failover,
   FaultLatency,
   GateName,
   GateResult,

@@ -7,6 +7,7 @@ import { vmsOf } from "../../harness/vm/vms.ts";
 import { findWorkload } from "../../harness/workload/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
 import type { Plan } from "../plan/plan.ts";
+import { withInterruptions } from "./failovers.ts";
 import { patienceUs } from "./timeline/spans.ts";
 import { type Evidence, evidenceOf, type Seen } from "./verdict/evidence.ts";
 import type { Judged } from "./verdict/facts.ts";
@@ -61,5 +62,6 @@ export function evidenceOfRun(plan: Plan, { lines, events }: Seen): Evidence {
 }
 
 export function judgeRun(plan: Plan, seen: Seen): Judged {
-  return judge(evidenceOfRun(plan, seen), checkersOf(plan));
+  const evidence = evidenceOfRun(plan, seen);
+  return withInterruptions(judge(evidence, checkersOf(plan)), evidence);
 }

@@ -27,6 +27,7 @@ import { clipped } from "../../reports/model/format.ts";
 import { readDataFile } from "../plan/data-file.ts";
 import { type Plan, parsePlan } from "../plan/plan.ts";
 import { rateOf } from "../plan/rate.ts";
+import { withInterruptions } from "./failovers.ts";
 import { identityOf } from "./identity.ts";
 import { checkersOf, setupOf } from "./judge-run.ts";
 import { type Evidence, evidenceOf } from "./verdict/evidence.ts";
@@ -55,7 +56,7 @@ export function recheckRun(path: string, given: string): Recheck {
   const evidence = evidenceOf({ plan, setup, lines: history.lines, events: events.lines });
   const isWhole = hasFinished(evidence, stored.document?.["replay"]) && !stored.isUnfinished;
   const judged = isWhole
-    ? judge(evidence, checkersOf(plan))
+    ? withInterruptions(judge(evidence, checkersOf(plan)), evidence)
     : judgeUnfinished(
         evidence,
         checkersOf(plan),

@@ -235,6 +235,15 @@ export interface Recovery {
   readonly replies?: readonly FailedReplies[];
 }
 
+/** One fault of a series. `recovery` has its downtime. */
+export interface Failover {
+  readonly fault: string;
+  readonly target: string;
+  readonly atMs: number;
+  /** The writes that it interrupted, by what became of them, such as `absent` or `half-done`. */
+  readonly writes: Readonly<Record<string, number>>;
+}
+
 /** The figures over time are absent where none were measured: servers, Level 1, older records. */
 export interface Divergence extends Partial<DivergenceOverTime> {
   /**
@@ -342,6 +351,13 @@ export interface VerdictDocument {
   readonly notJudged?: readonly Pick<CheckResult, "name" | "why">[];
   /** The downtime after each fault. */
   readonly recovery: readonly Recovery[];
+  /** Present for a series (`--failovers`) that ran to its verdict. */
+  readonly failovers?: {
+    readonly planned: number;
+    readonly each: readonly Failover[];
+    /** The workload has operations of its own, which `writes` does not count. */
+    readonly hasOwnOperations?: true;
+  };
   /** Failovers that no step caused. Absent in an unfinished run, and in earlier releases. */
   readonly falseFailovers?: number;
   /** The calls that a suite passed to `measure`. Absent without any. */

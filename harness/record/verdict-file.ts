@@ -133,6 +133,15 @@ export const verdictSchema = v.looseObject({
   seed: number,
   bed: text,
   level: number,
+  failovers: v.exactOptional(
+    v.object({
+      planned: number,
+      each: v.array(
+        v.object({ fault: text, target: text, atMs: number, writes: v.record(text, number) }),
+      ),
+      hasOwnOperations: v.exactOptional(v.literal(true)),
+    }),
+  ),
   system: v.exactOptional(
     v.object({
       name: text,

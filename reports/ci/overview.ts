@@ -17,6 +17,7 @@ import {
   shownFigures,
   spreadText,
 } from "../model/experiment.ts";
+import { failoverNotes } from "../model/failovers.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
 import { formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
@@ -162,6 +163,7 @@ export function scenarioNotes(summary: RunSummary): readonly string[] {
   if (services !== null) return services.notes;
   return [
     ...legendOf(shown.length === 0 ? [] : tabled, isCompared),
+    ...failoverNotes(shown),
     ...exemptionNotes(runsWith("exempt from a gate")),
     ...(runsWith("overloaded machine").some((run) => tabled.includes(run))
       ? [`${isCompared ? "" : "! "}The machine was overloaded; times may be too high.`]

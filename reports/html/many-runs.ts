@@ -11,6 +11,7 @@ import { conclusionOf, originOf, scopeNotes } from "../model/conclusion.ts";
 import { whatChanged } from "../model/curves.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { type Experiment, experimentsOf, outside } from "../model/experiment.ts";
+import { failoverNotes } from "../model/failovers.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatBlocks, revisionText, whole } from "../model/format.ts";
 import { gatesOverRuns } from "../model/gates.ts";
@@ -101,7 +102,7 @@ function overview(
   return [
     headerOf(reported, batch),
     leadOf(experiments, conclusion),
-    scopeNotes(runs).map(note),
+    [...scopeNotes(runs), ...(isConcluded ? failoverNotes(runs) : [])].map(note),
     failedTests
       .slice(0, SHOWN.pages)
       .map(({ group, name, why }) =>

@@ -10,6 +10,7 @@ import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { originOf, scopeNotes } from "../model/conclusion.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
+import { failoverViews } from "../model/failovers.ts";
 import { isExpectedViolation } from "../model/figures.ts";
 import { roundedMs } from "../model/format.ts";
 import type { RecoveryView } from "../model/recovery.ts";
@@ -18,6 +19,7 @@ import { notJudgedOf, SEE_ABOVE, type SummaryView, summaryView } from "../model/
 import { blockMaps } from "./block-maps.ts";
 import { conflictSection } from "./conflicts.ts";
 import { eventSection } from "./events.ts";
+import { failoverSection } from "./failovers.ts";
 import {
   badge,
   callout,
@@ -83,6 +85,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
       ? note(`To repeat this, ${SUITE_REPLAY}.`)
       : command("Replay", view.replay),
     remarks,
+    failoverSection(failoverViews(verdict), factList(view.failovers)),
     verdict.checks.map(cycleSection),
     view.vms.length > 0 &&
       section(

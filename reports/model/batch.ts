@@ -10,6 +10,7 @@ import {
   type Verdict,
   type VerdictDocument,
 } from "../../harness/record/types.ts";
+import { failoverText } from "./failovers.ts";
 import { type Caveat, figuresOf, hasCaveat } from "./figures.ts";
 import { known, sum } from "./lists.ts";
 import { stageKeys, stageMs } from "./stages.ts";
@@ -51,6 +52,8 @@ export interface BatchSummary extends Timings {
   readonly verdict: Verdict;
   /** If every run passed: what they exercised and checked. */
   readonly tested?: string;
+  /** Of series: their downtimes, interrupted writes and worth, taken together. */
+  readonly failovers?: string;
   readonly n: number;
   readonly counts: Readonly<Record<Verdict, number>>;
   /** A remote active host adds a round trip, so its runs are summarized separately. */
@@ -97,6 +100,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
   const lost = known(figures.map(({ lostWrites }) => lostWrites));
   const silent = known(figures.map(({ silentBlocks }) => silentBlocks));
   const tested = counts.pass === verdicts.length ? testedByAll(verdicts) : null;
+  const failovers = failoverText(verdicts);
   const sites = new Set(results.flatMap(({ activeSite }) => activeSite ?? []));
   return {
     schema: RECORD_SCHEMA,
@@ -107,6 +111,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     proxy: first?.proxy ?? "",
     verdict: worstVerdict(verdicts.map(({ verdict }) => verdict)),
     ...(tested === null ? {} : { tested }),
+    ...(failovers === "" ? {} : { failovers }),
     n: results.length,
     counts,
     ...timingsOf(results),

@@ -19,6 +19,7 @@ import { storedCommand } from "../../harness/support/command-line.ts";
 import { peakDivergence } from "./divergence.ts";
 import { drFacts, drWarnings } from "./dr.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
+import { failoverFacts } from "./failovers.ts";
 import { causeAmong, crashText, figuresOf, isExpectedViolation, strictnessOf } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, type TimeFormat, whole } from "./format.ts";
 import { groupBy } from "./lists.ts";
@@ -38,6 +39,8 @@ export interface SummaryView {
   readonly quotes: readonly QuoteView[];
   /** What a run that passed has exercised and checked, and what it has not. */
   readonly tested: readonly Fact[];
+  /** Empty unless the run was a series of failovers. */
+  readonly failovers: readonly Fact[];
   readonly recoveries: readonly RecoveryView[];
   /** The longest downtime, with the slowest return to redundancy; null if none was measured. */
   readonly worst: RecoveryView | null;
@@ -78,6 +81,7 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
       ...optional("exercised", document.tested?.summary),
       ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
     ],
+    failovers: failoverFacts([document]),
     recoveries: slowestRecoveries(document).map((entry) =>
       recoveryView(entry, isStack, isCold, time),
     ),

@@ -22,11 +22,9 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
   const bad = results.filter((run) => run.verdict !== "pass");
   const lines = [
     `${verdictWord(verdict, screen)}  ${plainText(scenario)}, bed ${bed}: n = ${n}: ${numbers}`,
-    ...(summary.tested === undefined
-      ? []
-      : wrap(plainText(`exercised ${summary.tested}`), screen.width - 2).map(
-          (line) => `  ${line}`,
-        )),
+    ...[summary.tested && `exercised ${summary.tested}`, summary.failovers]
+      .flatMap((text) => (text === undefined ? [] : wrap(plainText(text), screen.width - 2)))
+      .map((line) => `  ${line}`),
     "",
     ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
     ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),

@@ -27,13 +27,14 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const shown = (facts: readonly Fact[]): Lines =>
     rows(brief === undefined ? facts : facts.filter(({ isMinor }) => !isMinor), screen);
   const { recoveries, worst } = view;
-  const isCut = brief !== undefined && recoveries.length > FAULTS_IN_BRIEF && worst !== null;
-  const among = isCut ? `, the worst of ${recoveries.length}` : "";
+  const isShort = brief !== undefined || document.failovers !== undefined;
+  const isCut = isShort && recoveries.length > (document.failovers ? 1 : FAULTS_IN_BRIEF);
+  const among = isCut && worst !== null ? `, the worst of ${recoveries.length}` : "";
   // The problems already state each gate (a limit on a figure) that failed.
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
   const downtime = (worst ?? recoveries[0])?.downtime;
   const figures = [...(downtime === undefined ? [] : [downtime]), ...view.glance];
-  const faults = isCut ? [worst] : recoveries;
+  const faults = isCut && worst !== null ? [worst] : recoveries;
   // With one fault, the first figures have its downtime, and may have its replies.
   const isRepeated = ({ label, value }: Fact): boolean =>
     faults.length === 1 && figures.some((fact) => fact.label === label || fact.detail === value);
@@ -41,6 +42,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   return paragraphs([
     ...reason(document, view, screen),
     shown([...figures, ...gates]),
+    shown(view.failovers),
     shown(view.warnings),
     ...faults.map(({ fault, facts }) =>
       shown([

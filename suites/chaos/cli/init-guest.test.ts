@@ -38,7 +38,7 @@ await t.test("a stack gets a starter, and a workflow that compares two faults", 
   t.match(notes.join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
   t.match(
     runStepIn(cwd)?.run,
-    /^faultline run level2\/kill-active any\/isolate-primary --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
+    /^faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
   );
   t.notMatch(readFileSync(join(cwd, WORKFLOW), "utf8"), "sudo");
 });

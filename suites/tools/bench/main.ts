@@ -15,6 +15,7 @@ import { application } from "./application.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
+import { failovers } from "./failovers.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { headline } from "./headline.ts";
 import { images } from "./images.ts";
@@ -88,6 +89,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   live: { title: "A cluster that stays up, `local`", measure: live },
   application: { title: "The guest book after a crash, `compose`", measure: application },
+  failovers: { title: "Repeated failovers, `compose` and `sim`", measure: failovers },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },

@@ -32,6 +32,9 @@ export const FAILOVER_SCENARIOS = {
   3: ["level3/kill-active", "level3/blackhole-active"],
 } as const;
 
+/** Enough to find a bug that shows in one failover of seven, in a few minutes. */
+const FAILOVERS = 20;
+
 function baselineFlag(project: Project, folder: string): string {
   return `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}${folder}}`;
 }
@@ -206,17 +209,17 @@ export function guestWorkflow(
   const root = wayToRoot(project);
   const run = [
     `${stepIn(project, project.folder)} >-`,
-    `faultline run ${FAILOVER_SCENARIOS[level].join(" ")}`,
+    `faultline run ${FAILOVER_SCENARIOS[level].join(" ")} --failovers ${FAILOVERS}`,
     flags.map(literal).map(quoted).join(" "),
     `--out ${root}results/failover ${REPORTERS}`,
     baselineFlag(project, "results/base"),
   ].join(SCRIPT);
   const steps = withBaseline(name, { "results/failover": "results/base" }, [run]);
-  const text = `# Crashes and partitions the protected service's host under your application's requests.
+  const text = `# Crashes and partitions the protected service's host ${FAILOVERS} times each, under your application's requests.
 # A pull request is compared with its base branch. The nightly run keeps that baseline from expiring.
 ${headOf(name, "32 2 * * *")}
   failover:
-    timeout-minutes: 45
+    timeout-minutes: 90
 ${jobOf(project, "failover-report", steps)}`;
   return { [`${root}${FOLDER}/${name}.yml`]: text };
 }

@@ -1,0 +1,26 @@
+/** Counts the writes that each fault of a series interrupted. No check depends on these figures. */
+import { interruptedWrites } from "../../harness/check/durability/interrupted.ts";
+import { allOperationsOf, isKeyValue } from "../../harness/check/operations.ts";
+import { countsOf } from "../../harness/check/stats.ts";
+import { isFaultStep } from "../plan/steps.ts";
+import type { Evidence } from "./verdict/evidence.ts";
+import type { Judged } from "./verdict/facts.ts";
+
+/** Adds nothing unless the plan is a series, and its history could be read. */
+export function withInterruptions(judged: Judged, { plan, lines, events }: Evidence): Judged {
+  if (plan.failovers === undefined || judged.checks.some(({ name }) => name === "history"))
+    return judged;
+  const all = allOperationsOf(lines);
+  const operations = all.filter(isKeyValue);
+  const faults = plan.steps.filter(isFaultStep);
+  const each = interruptedWrites(operations, events)
+    .filter(({ fault }) => fault.fault === faults[0]?.fault)
+    .map(({ fault, writes }) => ({
+      fault: fault.fault,
+      target: fault.target,
+      atMs: fault.at / 1_000,
+      writes: Object.fromEntries(countsOf(writes.map(({ fate }) => fate))),
+    }));
+  const own = operations.length < all.length ? { hasOwnOperations: true as const } : {};
+  return { ...judged, failovers: { planned: faults.length, each, ...own } };
+}

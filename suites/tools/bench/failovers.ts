@@ -1,0 +1,121 @@
+/** What `--failovers` costs: the time of a further failover, and the growth of a long series. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { mean, median } from "simple-statistics";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { downtimeOf, failoverViews } from "../../../reports/model/failovers.ts";
+import type { Bench } from "./bench.ts";
+import { atMost, fact, figure, type Row } from "./row.ts";
+
+const EXAMPLE = "./docs/examples/guestbook";
+const GUEST_BOOK = `--guest ${EXAMPLE}/compose.yml --workload ${EXAMPLE}/requests.http`;
+const SHORT = 20;
+const LONG = 200;
+const TIMEOUT_MS = 3_600_000;
+const USAGE = "usage: ";
+/** Makes the command report its own use of the machine, without that of its children. */
+const REPORT_USAGE = `data:text/javascript,process.on("exit", () => console.error("${USAGE}" + JSON.stringify(process.resourceUsage())))`;
+
+interface Cost {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly peakMB: number;
+}
+
+interface Measured {
+  readonly verdict: VerdictDocument;
+  readonly run: Cost;
+  /** Of `faultline check` on its record. */
+  readonly check: Cost;
+}
+
+async function command(words: readonly string[]): Promise<Cost & { readonly stdout: string }> {
+  const bin = join(packageRoot(), "harness/cli/bin.js");
+  const options = { reject: false, stdin: "ignore", timeout: TIMEOUT_MS } as const;
+  const args = ["--import", REPORT_USAGE, bin, ...words, "--json"];
+  const { stdout, stderr, durationMs } = await execa(process.execPath, args, options);
+  if (stdout === "") throw new Error(stderr);
+  const usage = JSON.parse(
+    stderr.slice(stderr.lastIndexOf(USAGE) + USAGE.length),
+  ) as NodeJS.ResourceUsage;
+  const cpuSeconds = (usage.userCPUTime + usage.systemCPUTime) / 1e6;
+  return { stdout, seconds: durationMs / 1_000, cpuSeconds, peakMB: usage.maxRSS / 1_000 };
+}
+
+async function measure(bench: Bench, flags: string): Promise<Measured> {
+  const out = mkdtempSync(join(tmpdir(), "faultline-failovers-"));
+  bench.say(`failovers: ${flags}`);
+  try {
+    const run = await command(["run", "level2/kill-active", ...flags.split(" "), "--out", out]);
+    const check = await command(["check", join(out, "runs/latest")]);
+    return { verdict: JSON.parse(run.stdout) as VerdictDocument, run, check };
+  } finally {
+    rmSync(out, { recursive: true, force: true });
+  }
+}
+
+/** `--full` adds 200 failovers of the guest book, which take about 20 minutes. */
+export async function failovers(bench: Bench): Promise<readonly Row[]> {
+  // The first run may build the images.
+  await measure(bench, GUEST_BOOK);
+  const single: Measured[] = [];
+  const series: Measured[] = [];
+  for (let seed = 1; seed <= bench.count(1, 3); seed += 1) {
+    single.push(await measure(bench, `${GUEST_BOOK} --seed ${seed}`));
+    series.push(await measure(bench, `${GUEST_BOOK} --seed ${seed} --failovers ${SHORT}`));
+  }
+  const secondsOf = (runs: readonly Measured[]): number =>
+    median(runs.map(({ run }) => run.seconds));
+  const overheads = series.flatMap(({ verdict }) => overheadsIn(verdict));
+  const failed = [...single, ...series].filter(({ verdict }) => verdict.verdict !== "pass");
+  return [
+    fact(
+      `The guest book, one failover and ${SHORT}, s`,
+      `${secondsOf(single).toFixed(1)}; ${secondsOf(series).toFixed(1)}`,
+    ),
+    atMost(`Time of ${SHORT} failovers over that of one`, secondsOf(series) / secondsOf(single), 5),
+    figure("A further failover, beyond its downtime", overheads, { unit: "s", decimals: 1 }),
+    atMost("The same on average, s", mean(overheads), 3),
+    atMost("Runs that did not pass", failed.length, 0),
+    ...(await growthRows(bench, "Simulated", "--bed sim")),
+    ...(bench.isFull ? await growthRows(bench, "The guest book", GUEST_BOOK) : []),
+  ];
+}
+
+/** The seconds from each fault to the next, without its downtime. */
+function overheadsIn(verdict: VerdictDocument): readonly number[] {
+  const views = failoverViews(verdict);
+  return views.slice(0, -1).map((view, index) => {
+    const spanMs = (views[index + 1]?.atMs ?? Number.NaN) - view.atMs;
+    return (spanMs - (downtimeOf(view) ?? Number.NaN)) / 1_000;
+  });
+}
+
+async function growthRows(bench: Bench, name: string, flags: string): Promise<readonly Row[]> {
+  const short = await measure(bench, `${flags} --seed 1 --failovers ${SHORT}`);
+  const long = await measure(bench, `${flags} --seed 1 --failovers ${LONG}`);
+  const operationsOf = ({ verdict: { operations } }: Measured): number =>
+    operations.ok + operations.fail + operations.info;
+  const growth = (what: string, read: (measured: Measured) => number): Row =>
+    atMost(
+      `${name}, ${SHORT} to ${LONG} failovers: growth of ${what} over that of the operations`,
+      read(long) / read(short) / (operationsOf(long) / operationsOf(short)),
+      1,
+    );
+  return [
+    fact(
+      `${name}, ${LONG} failovers`,
+      `${long.verdict.verdict}, ${operationsOf(long)} operations`,
+      {
+        target: "pass",
+        isMet: long.verdict.verdict === "pass",
+      },
+    ),
+    growth("the command's memory", ({ run }) => run.peakMB),
+    growth("the judge's memory", ({ check }) => check.peakMB),
+    growth("the judge's time", ({ check }) => check.cpuSeconds),
+  ];
+}
