@@ -1,37 +1,54 @@
 /**
- * What the operations of a request file add to a history (docs/reference/record.md). A request file
- * is a user's `.http` file that writes to an application, and finds each write with one or more
- * reads.
+ * What the operations of a request file add to a history (docs/reference/http-files.md). A request
+ * file is a user's `.http` file that writes to an application, and finds each write with its reads.
  */
 import * as v from "valibot";
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-
-const readSchema = v.object({
-  name: v.string(),
+/** One read of a request file. */
+export interface ReadDescription {
+  readonly name: string;
   /** Its file and line. */
-  at: v.string(),
-  /** `reply`: by a value of the reply that acknowledges a write. `listing`: it returns all writes. */
-  by: v.picklist(["id", "reply", "listing"]),
+  readonly at: string;
+  /**
+   * How it finds a write. `reply`: by a value of the acknowledgement. `step`: by the reply to an
+   * earlier request of the write. `listing`: it returns all writes.
+   */
+  readonly by: "id" | "reply" | "step" | "listing";
   /** It shows a write of several requests before the last one is sent. */
-  isEarly: v.optional(v.literal(true)),
+  readonly isEarly?: true;
   /** It failed the test before the faults, and was not used. */
-  isLeftOut: v.optional(v.literal(true)),
-});
+  readonly isLeftOut?: true;
+}
 
-export const requestDetailsSchema = v.object({
+/** What the end of a request file's operation says besides its result. */
+export interface RequestDetails {
   /** On the first operation of the read-back: the file's reads. */
-  reads: v.optional(v.array(readSchema)),
+  readonly reads?: readonly ReadDescription[];
   /**
    * On the read-back of a write, for each read that was asked: the write's copies in a listing, or
    * how often any other reply has its id. Null if the read gave no answer.
    */
-  shown: v.optional(v.record(v.string(), v.nullable(count))),
+  readonly shown?: Readonly<Record<string, number | null>>;
   /** On a write of several requests: the last one has not reached the application. */
-  isCut: v.optional(v.literal(true)),
+  readonly isCut?: true;
   /** On a listing that keeps failing: the start of its last success, and the next read's end. */
-  failedBetween: v.optional(v.tuple([count, count])),
+  readonly failedBetween?: readonly [number, number];
+}
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const flag = v.exactOptional(v.literal(true));
+
+const readSchema = v.object({
+  name: v.string(),
+  at: v.string(),
+  by: v.picklist(["id", "reply", "step", "listing"]),
+  isEarly: flag,
+  isLeftOut: flag,
 });
 
-export type ReadDescription = v.InferOutput<typeof readSchema>;
-export type RequestDetails = v.InferOutput<typeof requestDetailsSchema>;
+export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
+  reads: v.exactOptional(v.array(readSchema)),
+  shown: v.exactOptional(v.record(v.string(), v.nullable(count))),
+  isCut: flag,
+  failedBetween: v.exactOptional(v.strictTuple([count, count])),
+});

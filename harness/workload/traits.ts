@@ -5,13 +5,13 @@
  *
  * The probe is the client that writes at a fixed rate to measure downtime.
  */
+import { isThisMachine } from "../docker/file/published.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
-import { isRequestFile, requestFileAt } from "./requests/file.ts";
+import { isRequestFile, type Origin, requestFileAt } from "./requests/file.ts";
 import type { SentInputs } from "./requests/inputs.ts";
 import { RequestLoad, type RequestSetting } from "./requests/load.ts";
-import type { Line } from "./requests/mistake.ts";
 
 export interface WorkloadTraits {
   /** Its HTTP requests take the place of the probe's writes, and it has no other clients. */
@@ -28,7 +28,7 @@ export interface WorkloadTraits {
   /** Present if a user's file defines its requests. Its members read that file. */
   readonly requests?: {
     /** The origins that the requests go to, each with its line. The write's origin is first. */
-    origins(): readonly Line[];
+    origins(): readonly Origin[];
     /** Notes on the parts of the file that are ignored. */
     notes(): readonly string[];
     hasRead(): boolean;
@@ -56,10 +56,10 @@ function ofRequestFile(path: string): WorkloadTraits {
       origins: () => requestFileAt(path).origins,
       notes: () => requestFileAt(path).notes,
       inputs: () => requestFileAt(path).inputs,
-      hasRead: () => requestFileAt(path).read !== undefined,
+      hasRead: () => requestFileAt(path).reads.length > 0,
       open({ isTimedOnly, ...setting }) {
         const file = requestFileAt(path);
-        return new RequestLoad(isTimedOnly ? { ...file, read: undefined } : file, setting);
+        return new RequestLoad(isTimedOnly ? { ...file, reads: [] } : file, setting);
       },
     },
   };
@@ -76,8 +76,11 @@ export function addressOfUrl(url: string): Address {
 }
 
 /** The hosts that the requests of a file or a URL go to, other than the cluster itself. */
-export function originsOf(workload = ""): readonly Address[] {
-  const lines = traitsOf(workload).requests?.origins() ?? [];
+export function originsOf(workload = "", which: "all" | "required" = "all"): readonly Address[] {
+  const all = traitsOf(workload).requests?.origins() ?? [];
+  // An optional read may name a port of this machine that no service publishes.
+  const isWanted = (url: string) => which === "all" && !isThisMachine(addressOfUrl(url).address);
+  const lines = all.filter(({ text, isOptional }) => !isOptional || isWanted(text));
   const urls = isUrl(workload) ? [workload] : lines.map(({ text }) => text);
   return urls.map(addressOfUrl).filter(({ address }) => address !== CLUSTER_HOST);
 }

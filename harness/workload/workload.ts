@@ -215,6 +215,7 @@ export class RunningLoad implements Workload {
   async stopLoops(deadline: Micros): Promise<void> {
     const { clock, recorder } = this.#options;
     for (const loop of this.#loops) loop.stop();
+    for (const { requests } of this.#spaces) await requests?.finishRetries(deadline);
     await clock.until(() => recorder.inFlight() === 0, deadline);
   }
 

@@ -4,7 +4,11 @@ services:
     build: .
     init: true
     restart: on-failure
-    environment: { PGHOST: db, PGUSER: postgres, PGPASSWORD: open-sesame }
+    environment:
+      PGHOST: db
+      PGUSER: postgres
+      PGPASSWORD: open-sesame
+      TRANSACTION: ${TRANSACTION:-on}
     ports: ["127.0.0.1:${PORT:-8080}:8080"]
     depends_on:
       db: { condition: service_healthy }

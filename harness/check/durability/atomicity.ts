@@ -40,7 +40,8 @@ export function checkAtomicity(
     return { name, verdict: "unknown", why };
   }
   const compared = open.filter(({ shownBy, missedBy }) => shownBy.length + missedBy.length > 1);
-  if (compared.length === 0) return notJudged(name, "no write was left without an answer");
+  if (open.length === 0) return notJudged(name, "every write was acknowledged or refused");
+  if (compared.length === 0) return notJudged(name, `${total}, none sent in full and read back`);
   const absent = withFate("absent").length;
   const cut = withFate("cut").length;
   const whole = withFate("whole").length + withFate("doubled").length;

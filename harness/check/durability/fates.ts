@@ -96,7 +96,8 @@ function attemptsOf(
   const overwritten = new Set<string>();
   for (const operation of operations) {
     const { f, key, value, end, isRetry } = operation;
-    if (f === "read" || f === "list" || (end.kind === "fail" && !isListed(operation))) continue;
+    const isRefused = end.kind === "fail" && (isRetry || !isListed(operation));
+    if (f === "read" || f === "list" || isRefused) continue;
     if (f !== "append" && !isRetry && written.has(key)) overwritten.add(key);
     written.add(key);
     if (f === "delete") continue;

@@ -47,13 +47,27 @@ export async function readText(path: string, { maxBytes, signal }: ReadOptions):
  * @throws UsageError "cannot read <path>: <reason>"
  */
 export function readTextSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): string {
+  return readWhole(path, maxBytes, (content) => content.text());
+}
+
+/** Like `readTextSync`, but neither decompresses nor decodes. */
+export function readBytesSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): Buffer {
+  return readWhole(path, maxBytes, (content) => content.bytes());
+}
+
+/** Whether the bytes are UTF-8 or UTF-16, without a zero character. */
+export function isText(bytes: Buffer): boolean {
+  return !/[\0\ufffd]/.test(new TextDecoder(encodingOf(bytes)).decode(bytes));
+}
+
+function readWhole<Result>(path: string, maxBytes: number, take: (all: Content) => Result): Result {
   const content = new Content(maxBytes);
   try {
     for (const waitedMs of fill(content, path)) {
       if (waitedMs > PIPE_WAIT_MS) throw new Error("the pipe was not closed within a second");
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
     }
-    return content.text();
+    return take(content);
   } catch (error: unknown) {
     throw unreadable(path, error);
   }
@@ -169,8 +183,12 @@ class Content {
     this.#chunks.push(chunk);
   }
 
+  bytes(): Buffer {
+    return Buffer.concat(this.#chunks.splice(0));
+  }
+
   text(): string {
-    const bytes = this.#decompress(Buffer.concat(this.#chunks.splice(0)));
+    const bytes = this.#decompress(this.bytes());
     // TextDecoder drops the byte order mark.
     return new TextDecoder(encodingOf(bytes)).decode(bytes);
   }

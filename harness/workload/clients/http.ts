@@ -24,6 +24,10 @@ export interface HttpRequest {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
+  /** Sent in place of `body`, which then only describes it. */
+  readonly bytes?: Buffer;
+  /** The reply gets `bytes`. */
+  readonly needsBytes?: boolean;
   /** The body can have any size: only the start of an error's body is kept. */
   readonly isBodyIgnored?: boolean;
 }
@@ -32,6 +36,7 @@ export interface HttpReply {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: string;
+  readonly bytes?: Buffer;
 }
 
 export type HttpFailure = Exclude<Ending, { kind: "ok" }>;
@@ -71,7 +76,8 @@ export class HttpSender {
     for (const agent of this.#agents.values()) agent.destroy();
   }
 
-  #start({ url, method, headers: own, body }: HttpRequest, signal: AbortSignal) {
+  #start({ url, method, headers: own, body: text, bytes }: HttpRequest, signal: AbortSignal) {
+    const body = bytes ?? text;
     const at = url.hostname === CLUSTER_HOST ? this.#cluster.address?.() : undefined;
     const host = at === undefined ? url.host : `${at.address}:${url.port || at.port}`;
     const headers = { ...own, ...(body !== "" && { "content-length": Buffer.byteLength(body) }) };
@@ -122,7 +128,7 @@ async function replyOf(response: http.IncomingMessage, request: HttpRequest): Pr
   }
   const encodings = size === 0 ? "" : (headers["content-encoding"] ?? "");
   const body = decoded(Buffer.concat(chunks), encodings, BODY_BYTES_MAX);
-  return { status, headers, body: body.toString() };
+  return { status, headers, body: body.toString(), ...(request.needsBytes && { bytes: body }) };
 }
 
 /** Its sessions are always open, and every method calls `perform`, which must not reject. */

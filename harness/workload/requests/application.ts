@@ -1,18 +1,19 @@
 /**
  * Sends the requests of a user's `.http` file to one running application. The file has a write,
- * usually a read that finds it, and setup requests such as a login. `Application` sends the setup
+ * usually reads that find it, and setup requests such as a login. `Application` sends the setup
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
 import { Cookies } from "./cookies.ts";
 import { objectionTo } from "./expectations.ts";
+import type { Message } from "./fields.ts";
 import type { RequestFile } from "./file.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { mapLeaves, parseJson } from "./json.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
 import { formTargetOf, isLoginPage } from "./redirects.ts";
-import { type Request, renderMessage } from "./request.ts";
+import { type Read, type Request, renderMessage } from "./request.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
@@ -34,7 +35,33 @@ export interface Exchange {
 }
 
 /** What is needed to read one write back. */
-export type Write = Pick<Exchange, "id" | "picked" | "missing" | "doubt">;
+export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
+  /** It was not acknowledged. */
+  readonly isOpen?: boolean;
+  readonly isRetried?: boolean;
+}
+
+/** A write on its way. A retry continues at the request that failed, with the same values. */
+export interface Submission {
+  readonly id: number;
+  readonly drawn: Values;
+  readonly picked: Map<Part, string>;
+  /** How many of its requests have succeeded. */
+  done: number;
+  /** Its last request may have reached the application. */
+  mayBeComplete: boolean;
+}
+
+/** What proof.ts has learnt about a read, before any fault. */
+interface Habits {
+  /** How many rows of a listing one write has. */
+  rowsPerWrite: number;
+  /** Its reply for an id that was never written, if that is a failure. See `shapeOf`. */
+  absentReply?: { readonly status: number; readonly shape: string };
+  /** It shows a write of several requests before the last one is sent. */
+  isEarly?: boolean;
+  isLeftOut?: boolean;
+}
 
 /** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
 interface Session {
@@ -57,10 +84,13 @@ export class Application {
    * Whether a redirect to this location acknowledges a write. proof.ts narrows it before any fault.
    */
   isStoredAt: (location: string) => boolean = () => true;
-  /** For an application that reports errors with a 2xx: its reply to a read of an unwritten id. */
-  absentReply: string | undefined;
+  /** A write of several requests that the proof has sent without its last one. */
+  cutWrite: Write | undefined;
   /** Whether its reply to a write repeats the id. proof.ts learns that before any fault. */
   repeatsId = false;
+  readonly #habits = new Map<Read, Habits>();
+  /** The values that requests take from each other's exchanges. */
+  readonly #references: readonly { readonly part: Reference; readonly user: Request | Read }[];
   readonly #agent: UserAgent;
   readonly #credentials: ReadonlySet<Part>;
   /** Every use of a request of the setup sends the same values, so that it logs in the same user. */
@@ -78,7 +108,11 @@ export class Application {
   constructor(file: RequestFile, earlier?: SetupRecord) {
     this.file = file;
     this.#agent = new UserAgent(file);
-    this.#credentials = credentialsOf(file);
+    const sent = [...file.setup, ...file.writes, ...file.reads];
+    this.#credentials = credentialsOf(file.setup, sent);
+    this.#references = sent.flatMap((user) =>
+      user.parts.flatMap((part) => ("pick" in part ? { part, user } : [])),
+    );
     const drawn = [...drawValues(file.setup.flatMap(({ parts }) => parts))];
     const values = new Map(
       drawn.map(([part, value], index) => [part, earlier?.drawn[index] ?? value]),
@@ -86,6 +120,17 @@ export class Application {
     this.setupRecord = { id: earlier?.id ?? nextId(), drawn: [...values.values()], replies: [] };
     this.#earlier = earlier;
     this.#session = { jar: new Cookies(), values };
+  }
+
+  /** The reads that are in use. */
+  get reads(): readonly Read[] {
+    return this.file.reads.filter((read) => !this.habitsOf(read).isLeftOut);
+  }
+
+  habitsOf(read: Read): Habits {
+    const habits = this.#habits.get(read) ?? { rowsPerWrite: 1 };
+    this.#habits.set(read, habits);
+    return habits;
   }
 
   get #isSetUp(): boolean {
@@ -104,14 +149,64 @@ export class Application {
 
   /** Sends the write once, whatever happens. */
   write(via: HttpSender, id: number): Promise<Exchange> {
+    return this.submit(via, this.begin(id));
+  }
+
+  begin(id: number): Submission {
+    const drawn = drawValues(this.file.writes.flatMap(({ parts }) => parts));
+    return { id, drawn, picked: new Map(), done: 0, mayBeComplete: false };
+  }
+
+  /**
+   * Sends the write's remaining requests in order, until one fails. Resolves to the last exchange,
+   * with the values that were picked from all.
+   *
+   * @param count stops after this many of the file's requests
+   */
+  async submit(
+    via: HttpSender,
+    submission: Submission,
+    count = this.file.writes.length,
+  ): Promise<Exchange> {
+    const { id, drawn, picked, done: doneBefore, mayBeComplete } = submission;
+    const { writes, write } = this.file;
+    let missing: Reference | undefined;
     this.writesSent += 1;
-    return this.#inSession(via, this.file.write, { id, picked: new Map() });
+    for (;;) {
+      const request = writes[submission.done] ?? write;
+      submission.mayBeComplete ||= request === write;
+      const values = new Map([...drawn, ...picked]);
+      const exchange = await this.#inSession(via, request, { id, picked: values });
+      for (const [part, value] of exchange.picked) picked.set(part, value);
+      missing ??= exchange.missing;
+      const failure = exchange.failure ?? this.#lackAfter(request, picked);
+      if (failure?.kind === "fail") submission.mayBeComplete = mayBeComplete;
+      if (failure === null) submission.done += 1;
+      if (failure === null && submission.done < count) continue;
+      // A refusal does not undo the requests before it.
+      const isPartial = failure !== null && submission.done > doneBefore;
+      const ending = isPartial ? { ...failure, kind: "info" as const } : failure;
+      return { ...exchange, picked, missing, failure: ending };
+    }
+  }
+
+  /** A failure if the request's reply lacked a value that a later request of the write needs. */
+  #lackAfter({ block }: Request, picked: Values): HttpFailure | null {
+    const lack = this.#references.find(
+      ({ part, user }) => part.source === block && !("by" in user) && !picked.has(part),
+    );
+    return lack === undefined ? null : { kind: "info", error: lacking(lack.part) };
   }
 
   /** Shows how the application replies to a write once its session has gone. */
-  writeWithoutCookies(via: HttpSender, id: number): Promise<Exchange> {
-    const visit = { via, request: this.file.write, jar: new Cookies() };
-    return this.#exchange(visit, id, this.#session.values);
+  async writeWithoutCookies(via: HttpSender, id: number): Promise<Exchange> {
+    const { writes, write } = this.file;
+    const submission = this.begin(id);
+    const start = writes.length > 1 ? await this.submit(via, submission, writes.length - 1) : null;
+    if (start?.failure) return start;
+    const values = new Map([...this.#session.values, ...submission.picked]);
+    const last = await this.#exchange({ via, request: write, jar: new Cookies() }, id, values);
+    return { ...last, picked: new Map([...submission.picked, ...last.picked]) };
   }
 
   read(via: HttpSender, request: Request, write: Write): Promise<Exchange> {
@@ -194,28 +289,40 @@ export class Application {
 
   async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
     const { request } = visit;
-    const { setup, write, read } = this.file;
+    const { write, reads } = this.file;
     const values = new Map([...drawValues(request.parts), ...given]);
     const sent = renderMessage(request, id, values);
     const reply = await this.#agent.send(visit, render(request.url, id, values), sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
+    const lackingInRequest = this.#pick(request, "request", sent, base.picked);
     if ("error" in reply) return { ...base, reply: null, failure: reply };
     const error = this.#objectionTo(reply, request);
     if (error !== null) {
       // A write may have been stored before a 5xx, a redirect or an error in the body.
-      const isRefused = read === undefined || (reply.status >= 400 && reply.status < 500);
+      const isRefused = reads.length === 0 || (reply.status >= 400 && reply.status < 500);
       const kind = isRefused ? "fail" : "info";
       return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
-    let missing: Reference | undefined;
-    for (const part of [...setup, write, read ?? []].flat().flatMap(({ parts }) => parts)) {
-      if (!("pick" in part) || part.source !== request.block) continue;
-      const value = part.pick({ request: sent, response: reply });
-      if (value === undefined) missing ??= part;
-      else base.picked.set(part, value);
-    }
+    const missing = this.#pick(request, "response", reply, base.picked) ?? lackingInRequest;
     const doubt = request === write ? this.#doubtAbout(reply, id, base.picked) : undefined;
     return { ...base, reply, failure: null, missing, doubt };
+  }
+
+  /** Adds the values that other requests take from a message. Returns one that it lacks. */
+  #pick(
+    { block }: Request,
+    side: Reference["side"],
+    message: Message,
+    picked: Map<Part, string>,
+  ): Reference | undefined {
+    let missing: Reference | undefined;
+    for (const { part, user } of this.#references) {
+      if (part.source !== block || part.side !== side) continue;
+      const value = part.pick(message);
+      if (value !== undefined) picked.set(part, value);
+      else if (!("by" in user && user.isOptional)) missing ??= part;
+    }
+    return missing;
   }
 
   /**
@@ -231,12 +338,13 @@ export class Application {
 
   #objectionTo(reply: HttpReply, request: Request): string | null {
     const { expectation, method } = request;
-    const target = method === "GET" || request === this.file.read ? undefined : formTargetOf(reply);
+    const target = method === "GET" || "by" in request ? undefined : formTargetOf(reply);
     const hasOwnRule = expectation.conditions.some(({ section }) => section === "headers");
-    if (target === undefined || hasOwnRule || request !== this.file.write)
+    if (target === undefined || hasOwnRule || !this.file.writes.includes(request))
       return objectionTo(reply, expectation, target !== undefined);
     if (isLoginPage(target)) return `status ${reply.status} to the login page`;
-    if (!this.isStoredAt(target)) return `status ${reply.status} to another page than usual`;
+    if (request === this.file.write && !this.isStoredAt(target))
+      return `status ${reply.status} to another page than usual`;
     return objectionTo(reply, expectation, true);
   }
 }

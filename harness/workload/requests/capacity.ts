@@ -5,10 +5,9 @@
  */
 import { messageOf } from "../../support/errors.ts";
 import type { Write } from "./application.ts";
-import type { RequestFile } from "./file.ts";
 import { entriesIn, type Listing, nextId } from "./ids.ts";
 import { firstWrite } from "./proof.ts";
-import type { Request } from "./request.ts";
+import type { Read } from "./request.ts";
 import { inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
 
 /** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */
@@ -18,29 +17,22 @@ export type Capacity =
   | { readonly kind: "has-room" | "full" }
   | { readonly kind: "undecided"; readonly why: string };
 
-/** The entries that a file's listing has shown without a fault, and whether that was its limit. */
-const measured = new WeakMap<
-  RequestFile,
-  { readonly entries: number; readonly isLimit: boolean }
->();
+/** The entries that a listing has shown without a fault, and whether that was its limit. */
+const measured = new WeakMap<Read, { readonly entries: number; readonly isLimit: boolean }>();
 
 /** Writes beyond the listing's size, so that an occasional dropped write does not decide. */
 const EXTRA_WRITES = 10;
 
 export interface Trial {
-  readonly read: Request;
+  readonly read: Read;
   readonly withCopy: WithCopy;
   readonly readyMs: number;
   readonly onProgress: (line: string) => void;
 }
 
-export async function capacityOf(
-  file: RequestFile,
-  listing: Listing,
-  trial: Trial,
-): Promise<Capacity> {
+export async function capacityOf(listing: Listing, trial: Trial): Promise<Capacity> {
   const entries = entriesIn(listing);
-  let known = measured.get(file);
+  let known = measured.get(trial.read);
   if (known === undefined || (known.entries <= entries && !known.isLimit)) {
     trial.onProgress(
       "a new write is not listed: testing the read on a fresh copy, without a fault",
@@ -51,7 +43,7 @@ export async function capacityOf(
     } catch (error: unknown) {
       return { kind: "undecided", why: messageOf(error).split("\n")[0] ?? "" };
     }
-    measured.set(file, known);
+    measured.set(trial.read, known);
   }
   return { kind: known.entries > entries ? "has-room" : "full" };
 }

@@ -1,10 +1,11 @@
 /**
- * Decides whether an application has stopped serving the read of a `.http` request file; load.ts
- * asks after the read-back. The probe only writes, so it misses an application that takes writes
+ * Decides whether an application has stopped serving a read of a `.http` request file, after
+ * the read-back. The probe only writes, so it misses an application that takes writes
  * again but can no longer read them, as after one corrupt file among many.
  */
 import { counted } from "../../check/wording.ts";
 import { UNREADABLE } from "../../record/read-back-codes.ts";
+import type { RequestDetails } from "../../record/request-details.ts";
 import { messageOf } from "../../support/errors.ts";
 import type { Write } from "./application.ts";
 import { writeAndRead } from "./capacity.ts";
@@ -14,6 +15,8 @@ import { Search } from "./search.ts";
 export interface FailingRead {
   /** For the history's read of `FAILING_READ_KEY`. */
   readonly error?: string;
+  /** When a listing began to fail. The checker compares that with the faults. */
+  readonly failedBetween?: RequestDetails["failedBetween"];
   /** The ids of writes that the application fails to read, although it reads a newer one. */
   readonly destroyed?: ReadonlySet<number>;
 }
@@ -36,9 +39,8 @@ export async function failingReadOf(
   if (newWrite === null) return {};
   await again.look(suspects);
   const unserved = again.unserved(suspects);
-  const [first] = unserved;
-  if (first === undefined || reader.isClosed()) return {};
-  const { isListing } = reader.application.file;
+  if (unserved.length === 0 || reader.isClosed()) return {};
+  const isListing = read.by === "listing";
   // A read without any reply may only be slow.
   if (
     !isListing &&
@@ -46,11 +48,16 @@ export async function failingReadOf(
     unserved.every(({ id }) => again.rejected.has(id))
   )
     return { destroyed: new Set(unserved.map(({ id }) => id)) };
+  const acknowledged = unserved.filter(({ isOpen }) => !isOpen);
+  const [first] = acknowledged;
+  if (first === undefined) return {};
   const error = JSON.stringify(again.errors.get(first.id));
-  const seen = `writes succeed, but the read of ${counted(unserved.length, "acknowledged write")} still fails after ${drainMs / 1_000} s (option drainMs): ${error}`;
+  const seen = `writes succeed, but the read of ${counted(acknowledged.length, "acknowledged write")} still fails after ${drainMs / 1_000} s (option drainMs): ${error}`;
   if (!isListing) return { error: `${seen}. It worked before the faults` };
 
   // A listing may also fail because the load has made it too long.
+  const failedBetween = how.watches.get(read)?.failedBetween;
+  if (failedBetween !== undefined) return { error: `${UNREADABLE}${seen}`, failedBetween };
   how.onProgress("the read keeps failing: testing it on a fresh copy, without a fault");
   try {
     await how.withCopy((copy) => writeAndRead(copy, reader.application.writesSent, how));

@@ -1,32 +1,41 @@
 /**
  * Reads a request file: a `.http` file with which a user tests their own application. It has a
- * write that stores `{{id}}`, a read that finds the id again, and the setup requests that they
+ * write that stores `{{id}}`, reads that find the id again, and the setup requests that they
  * need, such as a login. Other requests are ignored. See docs/reference/http-files.md.
  */
 
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
+import { invariant } from "../../../node/core/invariant.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { addSecret } from "../../support/secrets.ts";
 import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
+import { credentialsOf, isLogin } from "./login.ts";
 import { type Line, mistake } from "./mistake.ts";
-import { compileRequest, type Request, urlOf } from "./request.ts";
-import { NAMES_HINT, nameOf, rolesOf } from "./roles.ts";
+import { compileRequest, type Read, type Request, urlOf } from "./request.ts";
+import { blocksNamedLike, NAMES_HINT, nameOf, rolesOf } from "./roles.ts";
 import { type Block, parseSyntax } from "./syntax.ts";
 import { type Part, render, type Sources } from "./variables.ts";
+
+export interface Origin extends Line {
+  /** Only an optional read goes there, so the system need not have that host. */
+  readonly isOptional?: true;
+}
 
 export interface RequestFile {
   /** The requests that are sent first, in order. */
   readonly setup: readonly Request[];
-  /** Without a read, this request only measures downtime, and need not write anything. */
+  /** The requests of one write, in order. Without a read, they only measure downtime. */
+  readonly writes: readonly Request[];
+  /** The last of those, whose reply acknowledges the write. */
   readonly write: Request;
-  readonly read: Request | undefined;
-  /** The read refers to no particular write, so it must return them all. */
-  readonly isListing: boolean;
+  /** A plain `read` comes first. */
+  readonly reads: readonly Read[];
   /** Where requests may go, each with its first line. That of the write comes first. */
-  readonly origins: readonly Line[];
+  readonly origins: readonly Origin[];
   /** Notes for the user on the parts of the file that are not used. */
   readonly notes: readonly string[];
   /** The files and variables that it was made from. */
@@ -79,24 +88,115 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   const folder = dirname(path);
   const environments = new Environments(folder, syntax.environment, inputs);
   const sources = { ...syntax, roles, environments, inputs, folder };
-  const write = compileRequest(roles.write, sources);
-  const read = roles.read && compileRequest(roles.read, sources);
-  const setup = setupOf([write, read ?? []].flat(), sources);
-  const sent = [write, ...setup, read ?? []].flat();
-  const ignored = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
-  if (read !== undefined && !uses(write, "id"))
+  const writes = roles.writes.map((block) => compileRequest(block, sources));
+  const write = writes.at(-1);
+  invariant(write !== undefined, "a file has a write");
+  const plain = roles.reads.map((block) => compileRead(block, sources, false));
+  const sendsId = writes.some((request) => uses(request, "id"));
+  const ownSetup = setupOf([...writes, ...plain], sources);
+  const more = furtherReads(sources, ownSetup, sendsId);
+  const reads = [...plain, ...more.reads];
+  const setup = plain.length > 0 ? ownSetup : setupOf([...writes, ...reads], sources);
+  const sent = [...writes, ...setup, ...reads];
+  const known = [...sent.map(({ block }) => block), ...more.leftOut.keys()];
+  const ignored = syntax.blocks.filter((block) => !known.includes(block));
+  if (reads.length > 0 && !sendsId)
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
-  if (read === undefined && uses(write, "id")) refuseMisspeltRead(ignored);
-  const origins = sent.flatMap((request) => originOf(request, request !== write));
+  if (reads.length === 0 && sendsId) refuseMisspeltRead(ignored);
+  refuseIdleRetry(sent, reads.length > 0 ? writes : []);
+  const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
+  hideSecretsOf(sent, origins);
+  const notes = [
+    noteOn(ignored),
+    [...more.leftOut.values()],
+    notesOnSetup(setup, writes, sources),
+    environments.note ?? [],
+    sent.flatMap((used) => used.notes),
+  ];
+  return { setup, writes, write, reads, origins, notes: notes.flat(), inputs: inputs.used };
+}
+
+/**
+ * Compiles the requests named `read-…`. Beside a plain `read`, one that cannot be sent is left out
+ * with a note, since the file may be written for an editor too.
+ */
+function furtherReads(
+  sources: Sources,
+  setup: readonly Request[],
+  sendsId: boolean,
+): { readonly reads: readonly Read[]; readonly leftOut: ReadonlyMap<Block, string> } {
+  const { blocks, roles } = sources;
+  const taken = [...roles.writes, ...setup.map(({ block }) => block)];
+  const named = sendsId ? blocksNamedLike(blocks, "read").filter((it) => !taken.includes(it)) : [];
+  const withAll = { ...sources, roles: { ...roles, reads: [...roles.reads, ...named] } };
+  const isOptional = roles.reads.length > 0;
+  const reads: Read[] = [];
+  const leftOut = new Map<Block, string>();
+  for (const block of named) {
+    try {
+      const read = compileRead(block, withAll, isOptional);
+      if (reads.some(({ name }) => name === read.name))
+        throw mistake(read, `there is already a request named ${read.name}`, "Rename one.");
+      const extra = setupUsedBy(read).find((used) => isOptional && !taken.includes(used));
+      if (extra !== undefined)
+        throw mistake(read, `it needs ${nameOf(extra)}, whose name must then start with setup`);
+      originOf(read, true);
+      refuseIdleRetry([read], []);
+      reads.push(read);
+    } catch (error: unknown) {
+      if (!isOptional || !(error instanceof HarnessError)) throw error;
+      leftOut.set(block, `${error.message}, so ${nameOf(block)} is left out`);
+    }
+  }
+  return { reads, leftOut };
+}
+
+function compileRead(block: Block, sources: Sources, isOptional: boolean): Read {
+  const request = compileRequest(block, sources);
+  const replies = request.parts.flatMap((part) =>
+    part.from === "write" && part.side === "response" ? part.source : [],
+  );
+  const isListing = !uses(request, "id") && !uses(request, "write");
+  if (isListing && request.content !== undefined)
+    throw mistake(request, "a read of a file must use {{id}} or a value of the write's reply");
+  const isByLast = replies.some((source) => source === sources.roles.writes.at(-1));
+  const byReply = isByLast ? "reply" : "step";
+  const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
+  return { ...request, name: nameOf(block), by, isOptional };
+}
+
+/** @param retried the requests that can be retried */
+function refuseIdleRetry(sent: readonly Request[], retried: readonly Request[]): void {
+  const idle = sent.find((it) => it.flags.includes("retry") && !retried.includes(it));
+  const line = idle?.block.directives.find(({ name }) => name === "retry");
+  if (line !== undefined)
+    throw mistake(line, "@retry applies only to the write of a file that also has a read");
+}
+
+function hideSecretsOf(sent: readonly Request[], origins: readonly Origin[]): void {
   for (const part of sent.flatMap(({ parts }) => parts)) {
     // Records name the services, so an address is no secret.
     if (part.from === "environment" && !origins.some((origin) => origin.text.includes(part.text)))
       addSecret(part.text);
   }
   for (const credential of sent.flatMap(credentialsIn)) addSecret(credential);
-  const isListing = read !== undefined && !uses(read, "id") && !uses(read, "write");
-  const notes = [noteOn(ignored), environments.note ?? [], sent.flatMap((used) => used.notes)];
-  return { setup, write, read, isListing, origins, notes: notes.flat(), inputs: inputs.used };
+}
+
+/** A request that creates something for the write may be meant as the write's first step. */
+function notesOnSetup(
+  setup: readonly Request[],
+  writes: readonly Request[],
+  { roles }: Sources,
+): readonly string[] {
+  const used = writes.flatMap(setupUsedBy);
+  const credentials = credentialsOf(setup, [...setup, ...writes]);
+  return setup
+    .filter(({ block }) => used.includes(block) && !roles.setup.includes(block))
+    .filter((request) => request.method !== "GET" && !isLogin(request, credentials))
+    .map(
+      ({ at, block }) =>
+        `${at}: ${nameOf(block)} is sent only once, as setup. To send it with each write, name both requests write-…; otherwise name it setup-…`,
+    );
 }
 
 function uses({ parts }: Request, source: Part["from"]): boolean {
@@ -151,11 +251,13 @@ function noteOn(ignored: readonly Block[]): readonly string[] {
 }
 
 /** @param mayFollow the whole URL may be one that an earlier request returned */
-function originOf({ url, at }: Request, mayFollow: boolean): readonly Line[] {
+function originOf(request: Request | Read, mayFollow: boolean): readonly Origin[] {
+  const { url, at } = request;
+  const isOptional = "isOptional" in request && request.isOptional;
   const end = url.findIndex(({ from }) => from !== "file" && from !== "environment");
   const start = render(end < 0 ? url : url.slice(0, end), 0, new Map());
   if (start === "" && mayFollow) return [];
   const origin = urlOf(start)?.origin;
-  if (origin !== undefined) return [{ text: origin, at }];
+  if (origin !== undefined) return [{ text: origin, at, ...(isOptional && { isOptional }) }];
   throw mistake({ at }, "the URL must start like http://shop:8080/");
 }

@@ -3,7 +3,7 @@
  * each, so that a process in a container can parse the same file without the user's disk.
  */
 import { existsSync } from "node:fs";
-import { MIB, readTextSync } from "../../support/input/text-file.ts";
+import { isText, MIB, readBytesSync, readTextSync } from "../../support/input/text-file.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -11,32 +11,54 @@ type Env = Readonly<Record<string, string | undefined>>;
 export interface SentInputs {
   /** The text of each file, by its absolute path. */
   readonly files: Readonly<Record<string, string>>;
+  /** The binary files among the bodies, in Base64. */
+  readonly binaries?: Readonly<Record<string, string>>;
   readonly variables: Env;
 }
+
+/** Every write in flight holds a copy. */
+const BINARY_BYTES_MAX = 16 * MIB;
 
 /** Names a file of `SentInputs`, which then replace the disk and the environment. */
 export const SENT_INPUTS_VARIABLE = "FAULTLINE_SENT_REQUESTS";
 
 export class Inputs {
   readonly #files = new Map<string, string>();
+  readonly #binaries = new Map<string, string>();
   readonly #variables = new Map<string, string | undefined>();
   readonly #env: Env;
-  readonly #sent: SentInputs["files"] | undefined;
+  readonly #sent: SentInputs | undefined;
 
   constructor(env: Env, sent?: SentInputs) {
     this.#env = sent?.variables ?? env;
-    this.#sent = sent?.files;
+    this.#sent = sent;
   }
 
   exists(path: string): boolean {
-    return this.#sent === undefined ? existsSync(path) : Object.hasOwn(this.#sent, path);
+    return this.#sent === undefined ? existsSync(path) : Object.hasOwn(this.#sent.files, path);
   }
 
   /** @throws UsageError if it is unreadable */
   text(path: string): string {
-    const text = this.#sent?.[path] ?? readTextSync(path, { maxBytes: MIB });
+    const text = this.#sent?.files[path] ?? readTextSync(path, { maxBytes: MIB });
     this.#files.set(path, text);
     return text;
+  }
+
+  /**
+   * The bytes of a binary file, or the text of any other.
+   * @throws UsageError if it is unreadable
+   */
+  content(path: string): string | Buffer {
+    if (this.#sent?.files[path] !== undefined) return this.text(path);
+    const sent = this.#sent?.binaries?.[path];
+    const bytes =
+      sent === undefined
+        ? readBytesSync(path, { maxBytes: BINARY_BYTES_MAX })
+        : Buffer.from(sent, "base64");
+    if (isText(bytes)) return this.text(path);
+    this.#binaries.set(path, bytes.toString("base64"));
+    return bytes;
   }
 
   variable(name: string): string | undefined {
@@ -48,6 +70,7 @@ export class Inputs {
   /** Only what has been read. */
   get used(): SentInputs {
     const files = Object.fromEntries(this.#files);
-    return { files, variables: Object.fromEntries(this.#variables) };
+    const binaries = this.#binaries.size > 0 && { binaries: Object.fromEntries(this.#binaries) };
+    return { files, ...binaries, variables: Object.fromEntries(this.#variables) };
   }
 }

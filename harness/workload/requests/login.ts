@@ -5,7 +5,6 @@
  */
 import type { HttpReply } from "../clients/http.ts";
 import { isSuccess } from "./expectations.ts";
-import type { RequestFile } from "./file.ts";
 import { isLoginPage } from "./redirects.ts";
 import type { Request } from "./request.ts";
 import { nameOf } from "./roles.ts";
@@ -36,10 +35,13 @@ function looksLikeLogin({ block, url, body }: Request): boolean {
  * The values of the setup that are named like a credential. Any other value that a login returns
  * or a header carries is one too, unless it is an id.
  */
-export function credentialsOf({ setup, write, read }: RequestFile): ReadonlySet<Part> {
+export function credentialsOf(
+  setup: readonly Request[],
+  sent: readonly Request[],
+): ReadonlySet<Part> {
   const logins = setup.filter(looksLikeLogin).map(({ block }) => block);
   const credentials = new Set<Part>();
-  for (const { parts, headers } of [...setup, write, read ?? []].flat()) {
+  for (const { parts, headers } of sent) {
     const inHeaders = headers.flatMap(([, value]) => value);
     for (const part of parts) {
       if (part.from !== "setup") continue;

@@ -1,12 +1,14 @@
 /**
- * Reads back the acknowledged writes of a `.http` request file after the faults; load.ts calls
- * `searchFor`. It waits for missing writes, and then finds out with one new write why they are
+ * Looks for the writes that one read of a `.http` request file must show after the faults.
+ * `searchFor` waits for missing writes, and then finds out with one new write why they are
  * missing. A listing is a read that returns all writes, and may have a size limit.
  */
-import { PROGRESS_EVERY_MS, readProgress } from "../read-progress.ts";
+import { PROGRESS_EVERY_MS } from "../read-progress.ts";
 import type { Write } from "./application.ts";
 import { capacityOf, type Trial } from "./capacity.ts";
+import type { ListingWatch } from "./listing-watch.ts";
 import { showsExpiredLogin } from "./login.ts";
+import type { Read } from "./request.ts";
 import { type Reader, Search } from "./search.ts";
 
 /** What it means that a write was not found. */
@@ -24,21 +26,23 @@ export interface ReadBack extends Trial {
   readonly drainMs: number;
   /** The application's count of new logins before the first of the writes. */
   readonly renewalsBefore: number;
+  /** Empty if the system can be copied. */
+  readonly watches: ReadonlyMap<Read, ListingWatch>;
 }
 
 const LOST = { kind: "lost" } as const;
 const ADVICE = "ask for a larger page, or read by id";
 
 export async function searchFor(
+  search: Search,
   writes: readonly Write[],
   how: ReadBack,
-): Promise<{ readonly search: Search; readonly absence: Absence }> {
+  onRead?: () => void,
+): Promise<Absence> {
   const { application, via } = how.reader;
-  const search = new Search(how.reader, how.read);
   const isComplete = (): boolean => search.notFound(writes).length === 0;
-  const onRead = readProgress(writes.length, () => how.reader.now(), how.onProgress);
   await search.look(writes, onRead);
-  if (isComplete() && !application.file.isListing) return { search, absence: LOST };
+  if (isComplete() && how.read.by !== "listing") return LOST;
   // To a login that has expired, an application may show an empty list.
   const reply = search.last?.reply;
   const mayHaveExpired = search.errors.size === 0 || (reply && showsExpiredLogin(reply));
@@ -46,26 +50,26 @@ export async function searchFor(
     await application.renewLogin(via);
 
   let newWrite = await search.addOne();
-  if (isComplete()) return { search, absence: LOST };
+  if (isComplete()) return LOST;
   const early = await sizeLimitOf(search, newWrite, how);
-  if (early?.isCertain) return { search, absence: { kind: "unreadable", why: early.why } };
+  if (early?.isCertain) return { kind: "unreadable", why: early.why };
 
   const foundBefore = search.counts.size;
   await search.drain(writes, how.drainMs, progressReporter(how));
-  if (isComplete()) return { search, absence: LOST };
+  if (isComplete()) return LOST;
   // The writes that came late may have filled the listing.
   const hasGrown = search.counts.size > foundBefore;
   if (hasGrown) newWrite = await search.addOne();
   else if (newWrite !== null) await search.look([newWrite]);
   const limit = hasGrown ? await sizeLimitOf(search, newWrite, how) : early;
   const why = limit?.why ?? (await blindnessOf(search, newWrite, how));
-  if (why !== undefined) return { search, absence: { kind: "unreadable", why } };
+  if (why !== undefined) return { kind: "unreadable", why };
   const isStalled =
     newWrite !== null && !search.counts.has(newWrite.id) && !search.errors.has(newWrite.id);
-  return { search, absence: isStalled ? { kind: "stalled" } : LOST };
+  return isStalled ? { kind: "stalled" } : LOST;
 }
 
-function progressReporter({ reader, onProgress }: ReadBack) {
+function progressReporter({ reader, read, onProgress }: ReadBack) {
   let reportedAt = Number.NEGATIVE_INFINITY;
   return (missing: number, leftMs: number, unreadable: number): void => {
     if (reader.now() < reportedAt + PROGRESS_EVERY_MS) return;
@@ -74,7 +78,10 @@ function progressReporter({ reader, onProgress }: ReadBack) {
       .filter(([, count]) => count > 0)
       .map(([state, count]) => `${count} ${state} ${count === 1 ? "write" : "writes"}`)
       .join(" and ");
-    onProgress(`waiting up to ${Math.ceil(leftMs / 1_000)} s for ${writes} (option drainMs)`);
+    const where = reader.application.reads.length > 1 ? ` in ${read.name}` : "";
+    onProgress(
+      `waiting up to ${Math.ceil(leftMs / 1_000)} s for ${writes}${where} (option drainMs)`,
+    );
   };
 }
 
@@ -90,7 +97,7 @@ async function sizeLimitOf(
   if (search.hasDisplaced) return full;
   if (listing.counts.size === 0 || (newWrite !== null && search.counts.has(newWrite.id)))
     return undefined;
-  const capacity = await capacityOf(how.reader.application.file, listing, how);
+  const capacity = await capacityOf(listing, how);
   if (capacity.kind !== "undecided") return capacity.kind === "full" ? full : undefined;
   const why = `the listing ends at ${size}: it has a size limit, or new writes no longer appear (${capacity.why}). Read by id to decide`;
   return { why, isCertain: false };

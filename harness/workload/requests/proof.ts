@@ -1,22 +1,26 @@
 /**
  * Tests a user's `.http` request file before any fault; load.ts calls `prove`. The write must
- * succeed, the read must find it, and the read must not find an id that was never written. If the
- * read is a listing, which returns all writes, it must also hold a burst of them.
+ * succeed, and each read must find it, but no id that was never written. A listing, which is a read
+ * that returns all writes, must also hold a burst of them.
  */
 
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/rate-limit.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { type Exchange, lacking } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { formTargetOf, locationsLike } from "./redirects.ts";
-import type { Request } from "./request.ts";
+import type { Read } from "./request.ts";
 import { inParallel, RETRY_MS, type Reader, Search, shapeOf } from "./search.ts";
 import { refusal } from "./transcript.ts";
+import { render } from "./variables.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
 const BURST = 100;
 /** A 4xx is rarely a sign of an application that is still starting. */
 const REFUSED_FOR_MS = 2_000;
+
+const CORRECT = "Correct the request. If this reply means success, say so with # @expect.";
 
 type Progress = (line: string) => void;
 
@@ -33,28 +37,73 @@ export async function firstWrite(
 ): Promise<Exchange | null> {
   const { application, via } = reader;
   await untilServed(reader, readyMs, "setup", () => application.setUp(via), onProgress);
-  const noun = application.file.read === undefined ? "request" : "write";
+  const noun = application.file.reads.length === 0 ? "request" : "write";
   return untilServed(reader, readyMs, noun, () => application.write(via, nextId()), onProgress);
 }
 
 /**
- * @returns how many rows of a listing one write has
+ * Tests each read, and notes its habits in the application.
  * @throws HarnessError as `firstWrite` does
  */
-export async function prove(
-  reader: Reader,
-  readyMs: number,
-  onProgress?: Progress,
-): Promise<number> {
-  const { read, isListing } = reader.application.file;
+export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
+  const { application, via } = reader;
+  const { writes, reads } = application.file;
   const first = await firstWrite(reader, readyMs, onProgress);
-  if (read === undefined || first === null) return 1;
+  const [main] = reads;
+  if (main === undefined || first === null) return;
+  const write = await proveRead(reader, main, first, readyMs);
+  if (write === null) return;
+  application.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
+  if (formTargetOf(write.reply) !== undefined) await learnRedirect(reader, main, write, readyMs);
+  const forEachRead = async (test: (read: Read) => Promise<unknown>): Promise<void> => {
+    const { reads: used } = application;
+    const results = await Promise.allSettled(used.map(test));
+    for (const [index, read] of used.entries()) {
+      const result = results[index];
+      if (result?.status === "rejected") leaveOut(reader, read, result.reason, onProgress);
+    }
+  };
+  await forEachRead(async (read) => read !== main && proveRead(reader, read, write, readyMs));
+  await forEachRead(async (read) => read.by === "listing" && proveListing(reader, read, readyMs));
+  if (writes.length === 1 || application.reads.length === 1) return;
+  const cut = await application.submit(via, application.begin(nextId()), writes.length - 1);
+  if (cut.failure !== null)
+    throw refusal(reader, `${cut.request.at}: the write failed before any fault`, [cut], CORRECT);
+  application.cutWrite = cut;
+  const whole = await firstWrite(reader, readyMs);
+  await forEachRead(async (read) => {
+    if (whole !== null) await requireFound(reader, read, whole);
+    await learnWhetherEarly(reader, read);
+  });
+}
+
+/** @throws the error, unless it is the failed proof of an optional read */
+function leaveOut(reader: Reader, read: Read, error: unknown, onProgress?: Progress): void {
+  if (!read.isOptional || !(error instanceof HarnessError)) throw error;
+  reader.application.habitsOf(read).isLeftOut = true;
+  onProgress?.(`warning: ${error.message.split("\n")[0]}, so ${read.name} is left out`);
+}
+
+/** A read that shows a write without its last request says nothing about that request. */
+export async function learnWhetherEarly(reader: Reader, read: Read): Promise<void> {
+  const { application } = reader;
+  const { cutWrite } = application;
+  if (cutWrite === undefined) return;
+  const search = new Search(reader, read);
+  await search.look([cutWrite]);
+  application.habitsOf(read).isEarly ||= search.counts.has(cutWrite.id);
+}
+
+/** Returns a write that the read has found, or null if the load was closed. */
+async function proveRead(
+  reader: Reader,
+  read: Read,
+  first: Exchange,
+  readyMs: number,
+): Promise<Exchange | null> {
   const write = await findWrite(reader, read, first, readyMs);
-  if (write === null) return 1;
-  await requireNoEcho(reader, read, write);
-  reader.application.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
-  if (formTargetOf(write.reply) !== undefined) await learnRedirect(reader, read, write, readyMs);
-  return isListing ? proveListing(reader, read, readyMs) : 1;
+  if (write !== null) await requireNoEcho(reader, read, write);
+  return write;
 }
 
 /**
@@ -63,7 +112,7 @@ export async function prove(
  */
 async function findWrite(
   reader: Reader,
-  read: Request,
+  read: Read,
   first: Exchange,
   readyMs: number,
 ): Promise<Exchange | null> {
@@ -75,27 +124,31 @@ async function findWrite(
   return second;
 }
 
-async function requireFound(reader: Reader, read: Request, write: Exchange): Promise<void> {
+async function requireFound(reader: Reader, read: Read, write: Exchange): Promise<void> {
   const search = new Search(reader, read);
   await search.drain([write], reader.lagMs);
   if (search.counts.has(write.id)) return;
   const why = `${read.at}: the read did not find the write with id ${write.id}`;
-  const hint =
-    "The read must reply with a 2xx whose body holds the id. A listing must fit one page. For a slow worker, raise --workload-option drainMs.";
+  const rule = read.content ? "equals the file." : "holds the id. A listing must fit one page.";
+  const hint = `The read must reply with a 2xx whose body ${rule} For a slow worker, raise --workload-option drainMs.`;
   throw refusal(reader, why, [write, search.last], hint);
 }
 
-async function requireNoEcho(reader: Reader, read: Request, write: Exchange): Promise<void> {
+async function requireNoEcho(reader: Reader, read: Read, write: Exchange): Promise<void> {
   const { application } = reader;
   const id = nextId();
   const values = [...write.picked].map(
     ([part, value]) => [part, value.replaceAll(`${write.id}`, `${id}`)] as const,
   );
+  const picked = new Map(values);
+  const key = read.parts.filter(({ from }) => from === "id" || from === "write");
+  // A file's bytes lack the id, so the same address would find the write that was made.
+  if (read.content && render(key, id, picked) === render(key, write.id, write.picked)) return;
   const search = new Search(reader, read);
-  await search.look([{ id, picked: new Map(values) }]);
+  await search.look([{ id, picked }]);
   const { reply, failure } = search.last ?? {};
-  if (reply && failure && isSuccess(reply.status) && !application.file.isListing)
-    application.absentReply = shapeOf(reply.body);
+  if (reply && failure && read.by !== "listing")
+    application.habitsOf(read).absentReply = { status: reply.status, shape: shapeOf(reply.body) };
   if (!search.counts.has(id)) return;
   const why = `${read.at}: the read found id ${id}, which was never written`;
   const hint =
@@ -106,7 +159,7 @@ async function requireNoEcho(reader: Reader, read: Request, write: Exchange): Pr
 /** Learns where a form leads after a stored write, and tests that it leads elsewhere otherwise. */
 async function learnRedirect(
   reader: Reader,
-  read: Request,
+  read: Read,
   first: Exchange,
   readyMs: number,
 ): Promise<void> {
@@ -131,7 +184,7 @@ async function learnRedirect(
   throw refusal(reader, why, [second, stranger], hint);
 }
 
-async function proveListing(reader: Reader, read: Request, readyMs: number): Promise<number> {
+async function proveListing(reader: Reader, read: Read, readyMs: number): Promise<void> {
   const { application, via } = reader;
   // The count of rows must come from at least one write, even if a rate limit refuses the others.
   const writes = [(await firstWrite(reader, readyMs)) ?? []].flat();
@@ -143,10 +196,11 @@ async function proveListing(reader: Reader, read: Request, readyMs: number): Pro
   await search.drain(writes, reader.lagMs);
   const counts = writes.flatMap(({ id }) => search.listing.counts.get(id) ?? []);
   const median = counts.toSorted((left, right) => left - right)[counts.length >> 1] ?? 1;
-  if (counts.length === writes.length) return median;
+  application.habitsOf(read).rowsPerWrite = median;
+  if (counts.length === writes.length) return;
   // An application that loses writes under a burst is for the run to report.
   const another = await search.addOne();
-  if (another !== null && search.counts.has(another.id) && !search.hasDisplaced) return median;
+  if (another !== null && search.counts.has(another.id) && !search.hasDisplaced) return;
   const why = `${read.at}: without any fault, the read lists only ${counts.length} of ${writes.length} writes`;
   const hint = "If it has pages, ask for a larger one, or read one write by its id.";
   throw refusal(reader, why, [search.last], hint);
@@ -175,9 +229,7 @@ async function untilServed(
     const mayBeStarting = !isRefused || reply.status === 404 || isSuccess(reply.status);
     if (reader.now() - began > (mayBeStarting ? readyMs : REFUSED_FOR_MS)) {
       const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
-      const advice = isRateLimited(failure)
-        ? `${RATE_LIMIT_ADVICE}.`
-        : "Correct the request. If this reply means success, say so with # @expect.";
+      const advice = isRateLimited(failure) ? `${RATE_LIMIT_ADVICE}.` : CORRECT;
       if (isRefused) throw refusal(reader, why, [done], advice);
       const hint = "Check the URL and its port, and the logs in the run folder.";
       throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");

@@ -3,13 +3,21 @@
  * values to give the headers and body to send (`renderMessage`).
  */
 import { resolve } from "node:path";
+import type { ReadDescription } from "../../record/request-details.ts";
 import { messageOf } from "../../support/errors.ts";
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpRequest } from "../clients/http.ts";
 import { type Expectation, parseExpectation } from "./expectations.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { type Block, parseRequest, type RawRequest } from "./syntax.ts";
-import { Compiler, render, type Sources, type Template, type Values } from "./variables.ts";
+import {
+  Compiler,
+  render,
+  renderBytes,
+  type Sources,
+  type Template,
+  type Values,
+} from "./variables.ts";
 
 export interface Request extends Pick<RawRequest, "method" | "flags"> {
   readonly block: Block;
@@ -21,9 +29,18 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
   /** All template parts of the URL, the headers and the body. */
   readonly parts: Template;
   readonly expectation: Expectation;
+  /** From `# @expect body == < ./file`. A reply shows a write if it has these bytes. */
+  readonly content: Template | undefined;
   /** Notes for the user on the parts of the request that are not sent or not run. */
   readonly notes: readonly string[];
 }
+
+export interface Read extends Request, Pick<ReadDescription, "name" | "by"> {
+  /** A `read-…` beside a plain `read`. If it does not work, the run goes on without it. */
+  readonly isOptional: boolean;
+}
+
+const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
 
 export const DEFAULT_HEADERS = { accept: "*/*", "user-agent": "faultline" };
 
@@ -46,12 +63,27 @@ export function compileRequest(block: Block, sources: Sources): Request {
     (line) => [line.name.toLowerCase(), compiler.compile(line)] as const,
   );
   const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], 0, new Map());
-  const body = bodyLines(raw.body, type, sources).flatMap((line) => compiler.compile(line));
+  const body = compileBody(raw.body, type, compiler, sources);
   const parts = [...url, ...headers.flatMap(([, value]) => value), ...body];
-  const expectation = parseExpectation(block.directives.filter(({ name }) => name === "expect"));
+  const rules = block.directives.filter(({ name }) => name === "expect");
+  const [sameBytes, second] = rules.filter(({ text }) => SAME_BYTES.test(text));
+  if (second !== undefined) throw mistake(second, "a reply can equal only one file");
+  const expectation = parseExpectation(rules.filter((rule) => rule !== sameBytes));
+  const content = sameBytes && compileContent(sameBytes, compiler, sources);
+  if (sameBytes !== undefined && !sources.roles.reads.includes(block))
+    throw mistake(sameBytes, "only a read can require the bytes of a file");
   const { method, flags } = raw;
   const notes = notesOn(block, raw);
-  return { block, at: raw.url.at, method, flags, url, headers, body, parts, expectation, notes };
+  const { at } = raw.url;
+  return { block, at, method, flags, url, headers, body, parts, expectation, content, notes };
+}
+
+function compileContent(rule: Line, compiler: Compiler, sources: Sources): Template {
+  const line = { ...rule, text: SAME_BYTES.exec(rule.text)?.[1] ?? "" };
+  const content = included(line, compiler, sources) ?? [];
+  if (content.every(({ from }) => ["file", "environment", "bytes", "id"].includes(from)))
+    return content;
+  throw mistake(rule, "the file has a variable that changes, so no reply can equal it");
 }
 
 function notesOn({ scripts }: Block, { dropped }: RawRequest): readonly string[] {
@@ -67,13 +99,19 @@ function notesOn({ scripts }: Block, { dropped }: RawRequest): readonly string[]
 }
 
 /** The lines as they are sent, with their line ends. */
-function bodyLines(lines: readonly Line[], type: string, sources: Sources): readonly Line[] {
+function compileBody(
+  lines: readonly Line[],
+  type: string,
+  compiler: Compiler,
+  sources: Sources,
+): Template {
   const isForm = /x-www-form-urlencoded/i.test(type);
   const newline = /^multipart\//i.test(type) ? "\r\n" : isForm ? "" : "\n";
-  return lines.map((line, index) => {
+  return lines.flatMap((line, index) => {
     const text = isForm ? line.text.trim().replace(/ ?([=&]) ?/g, "$1") : line.text;
     const isEnded = index < lines.length - 1 || /^multipart\/|ndjson/i.test(type);
-    return { ...line, text: (included(line, sources) ?? text) + (isEnded ? newline : "") };
+    const parts = included(line, compiler, sources) ?? compiler.compile({ ...line, text });
+    return isEnded ? [...parts, { from: "file", text: newline } as const] : parts;
   });
 }
 
@@ -87,17 +125,23 @@ export function parseInclude(
   return { file: resolve(folder, path.trim().replaceAll("\\", "/")), encoding };
 }
 
-/** The text of `< ./file`. Undefined for any other line. */
-function included(line: Line, { folder, inputs }: Sources): string | undefined {
-  const include = parseInclude(line.text, folder);
+/** The content of `< ./file`. Undefined for any other line. */
+function included(line: Line, compiler: Compiler, sources: Sources): Template | undefined {
+  const include = parseInclude(line.text, sources.folder);
   if (include === undefined) return undefined;
+  let content: string | Buffer;
   try {
-    const text = inputs.text(include.file);
-    if (/^(utf8)?$/.test(include.encoding) && !/[\0\ufffd]/.test(text)) return text;
-    throw new Error("only files of UTF-8 text can be sent");
+    content = sources.inputs.content(include.file);
   } catch (error: unknown) {
     throw mistake(line, messageOf(error));
   }
+  const isUtf8 = /^(utf8)?$/.test(include.encoding);
+  if (typeof content === "string" && isUtf8) return compiler.compile({ ...line, text: content });
+  // Text in another encoding would go out with its variables unfilled.
+  const isOtherText = !content.includes("\0") && /\{\{[ -z]+\}\}/.test(content.toString());
+  if (typeof content === "string" || isOtherText || line.text.startsWith("<@"))
+    throw mistake(line, "only files of UTF-8 text can have variables", "Save the file as UTF-8.");
+  return [{ from: "bytes", text: `[${content.length} bytes]`, bytes: content }];
 }
 
 export type Outgoing = Omit<HttpRequest, "url">;
@@ -118,7 +162,15 @@ export function renderMessage(request: Request, id: number, values: Values): Out
     own.set("authorization", `Basic ${login}`);
   }
   const headers = { ...DEFAULT_HEADERS, ...Object.fromEntries(own) };
-  return { method: request.method, headers, body: render(request.body, id, values) };
+  const { method, body, content } = request;
+  const isBinary = body.some(({ from }) => from === "bytes");
+  return {
+    method,
+    headers,
+    body: render(body, id, values),
+    ...(isBinary && { bytes: renderBytes(body, id, values) }),
+    ...(content && { needsBytes: true }),
+  };
 }
 
 /** A URL without a scheme is `http`. One that is only a path is relative to `base`. */

@@ -1,5 +1,5 @@
 /**
- * Decides by their names which requests of a `.http` file are the write, the read that finds it,
+ * Decides by their names which requests of a `.http` file are the write, the reads that find it,
  * and the setup that comes first, such as a login. file.ts calls `rolesOf`.
  */
 import { mistake } from "./mistake.ts";
@@ -8,8 +8,10 @@ import type { Block } from "./syntax.ts";
 export const NAMES_HINT = "Name the requests with # @name write and # @name read.";
 
 export interface Roles {
-  readonly write: Block;
-  readonly read: Block | undefined;
+  /** The requests of one write, in order. The last one acknowledges it. */
+  readonly writes: readonly Block[];
+  /** The request named `read`. file.ts adds those named `read-…` that are not needed as setup. */
+  readonly reads: readonly Block[];
   /** Requests whose names start with `setup`. file.ts adds those that other requests refer to. */
   readonly setup: readonly Block[];
 }
@@ -19,19 +21,28 @@ export function nameOf({ names, title }: Block): string {
   return (names[0]?.text ?? title).toLowerCase();
 }
 
-/** @throws HarnessError BAD_SCENARIO unless exactly one request is the write */
+/** @throws HarnessError BAD_SCENARIO if no request is the write */
 export function rolesOf(blocks: readonly Block[], file: string): Roles {
   const [first] = blocks;
   if (first === undefined)
     throw mistake({ at: `${file}:1` }, "the file has no request", NAMES_HINT);
-  if (blocks.length === 1) return { write: first, read: undefined, setup: [] };
+  if (blocks.length === 1) return { writes: [first], reads: [], setup: [] };
   const setup = blocks.filter((block) => nameOf(block).startsWith("setup"));
   const [only, ...more] = blocks.filter((block) => !setup.includes(block));
   // The only request besides the setup is the write, whether or not it has that name.
-  if (only !== undefined && more.length === 0) return { write: only, read: undefined, setup };
+  if (only !== undefined && more.length === 0) return { writes: [only], reads: [], setup };
   const write = blockNamed(blocks, "write");
-  if (write !== undefined) return { write, read: blockNamed(blocks, "read"), setup };
+  const writes = write === undefined ? blocksNamedLike(blocks, "write") : [write];
+  if (writes.length > 0) return { writes, reads: [blockNamed(blocks, "read") ?? []].flat(), setup };
   throw mistake(first.start, `none of the ${blocks.length} requests is named write`, NAMES_HINT);
+}
+
+/** Those named `<role>-…`, in the order of the file. */
+export function blocksNamedLike(
+  blocks: readonly Block[],
+  role: "write" | "read",
+): readonly Block[] {
+  return blocks.filter((block) => nameOf(block).startsWith(`${role}-`));
 }
 
 /**

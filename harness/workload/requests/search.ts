@@ -1,12 +1,13 @@
 /**
- * Looks for writes with the read request of a `.http` file, and keeps polling while the
+ * Looks for writes with one read request of a `.http` file, and keeps polling while the
  * application's queues drain. The read either fetches one write, or is a listing that returns them
  * all. proof.ts uses it before the faults, and missing-writes.ts after them.
  */
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
-import type { Request } from "./request.ts";
+import type { Read } from "./request.ts";
+import { type Reference, renderBytes } from "./variables.ts";
 
 /** An application to read from, with the connection and clock to use. */
 export interface Reader {
@@ -32,7 +33,7 @@ const DRAINS_MAX = 12;
 /** Between rounds of reads. It doubles, since most queues are only a moment behind. */
 const PAUSE_MS = { first: 50, max: 1_000 } as const;
 /** Few enough for an application with a small connection pool. */
-const IN_FLIGHT = 8;
+export const IN_FLIGHT = 8;
 /** An error quotes this much of a reply. */
 const BODY_MAX = 120;
 /** These say that there is no such write. Any other failure says nothing about it. */
@@ -41,12 +42,13 @@ const ABSENT = [404, 410];
 export async function inParallel<Item>(
   items: readonly Item[],
   act: (item: Item) => Promise<void>,
+  lanes = IN_FLIGHT,
 ): Promise<void> {
   const left = items.values();
   const lane = async (): Promise<void> => {
     for (const item of left) await act(item);
   };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
+  await Promise.all(Array.from({ length: lanes }, lane));
 }
 
 /** A body without its ids, times and request numbers. */
@@ -57,6 +59,18 @@ export function shapeOf(body: string): string {
 /** A redirect or a 4xx may be the fault of the request, as with an expired login or a rate limit. */
 function isRefusal(reply: Exchange["reply"]): boolean {
   return reply !== null && reply.status >= 300 && reply.status < 500;
+}
+
+/** Writes until one is acknowledged. Null if none is, within the reader's `lagMs`. */
+export async function writeOne(reader: Reader): Promise<Write | null> {
+  const { application, via, lagMs } = reader;
+  const deadline = reader.now() + lagMs;
+  for (;;) {
+    const write = await application.write(via, nextId());
+    if (write.failure === null) return write;
+    if (reader.now() > deadline || reader.isClosed()) return null;
+    await reader.pause(RETRY_MS);
+  }
 }
 
 export class Search {
@@ -71,7 +85,10 @@ export class Search {
   hasDisplaced = false;
   last: Exchange | null = null;
   readonly #reader: Reader;
-  readonly #read: Request;
+  readonly #read: Read;
+  readonly #lanes: number;
+  /** The values that the read takes from a write. */
+  readonly #needs: readonly Reference[];
   readonly #answered = new Set<number>();
   /** The last read of each of these writes failed in the application. */
   readonly #failing = new Set<number>();
@@ -79,10 +96,22 @@ export class Search {
   /** When a write last appeared, or a read first answered for one. */
   #progressAt: number;
 
-  constructor(reader: Reader, read: Request) {
+  constructor(reader: Reader, read: Read, lanes = IN_FLIGHT) {
+    this.#lanes = lanes;
+    this.#needs = read.parts.flatMap((part) => (part.from === "write" ? part : []));
     this.#reader = reader;
     this.#read = read;
     this.#progressAt = reader.now();
+  }
+
+  /** False if the write's replies lack a value that the read needs. */
+  canAsk({ picked }: Write): boolean {
+    return this.#needs.every((part) => picked.has(part));
+  }
+
+  /** Starts the patience of `drain` anew. */
+  expectMore(): void {
+    this.#progressAt = this.#reader.now();
   }
 
   notFound(writes: readonly Write[]): readonly Write[] {
@@ -100,11 +129,31 @@ export class Search {
   async look(writes: readonly Write[], onRead?: () => void): Promise<void> {
     const reader = this.#reader;
     const known = this.counts.size + this.#answered.size;
-    for (const { id, missing } of writes) if (missing) this.errors.set(id, lacking(missing));
+    for (const { id, picked } of writes) {
+      const missing = this.#needs.find((part) => !picked.has(part));
+      if (missing !== undefined) this.errors.set(id, lacking(missing));
+    }
     const pending = this.#pending(writes);
-    if (reader.application.file.isListing) await this.#ask(pending);
+    if (this.#read.by === "listing") await this.#ask(pending);
     else await this.#askEach(pending, onRead);
     if (this.counts.size + this.#answered.size > known) this.#progressAt = reader.now();
+  }
+
+  /** As `look`, but repeats the reads that fail, for as long as a write may take to appear. */
+  async awaitAnswers(writes: readonly Write[]): Promise<void> {
+    const reader = this.#reader;
+    let deadline = Number.POSITIVE_INFINITY;
+    for (let left = writes; left.length > 0; await reader.pause(RETRY_MS)) {
+      await this.look(left);
+      deadline = Math.min(deadline, reader.now() + reader.lagMs);
+      left = this.notFound(left).filter(({ id }) => this.errors.has(id));
+      if (left.length === 0 || reader.isClosed() || reader.now() > deadline) return;
+    }
+  }
+
+  /** Reads found writes by their ids once more, since a second copy may have come late. */
+  async countAgain(writes: readonly Write[]): Promise<void> {
+    if (this.#read.by === "id") await this.#askEach(writes.filter(({ id }) => this.counts.has(id)));
   }
 
   /**
@@ -141,43 +190,40 @@ export class Search {
    * @returns null if no write was acknowledged
    */
   async addOne(): Promise<Write | null> {
-    const reader = this.#reader;
-    const { application, via, lagMs } = reader;
-    const deadline = reader.now() + lagMs;
-    let write = await application.write(via, nextId());
-    while (write.failure !== null) {
-      if (reader.now() > deadline || reader.isClosed()) return null;
-      await reader.pause(RETRY_MS);
-      write = await application.write(via, nextId());
-    }
-    await this.drain([write], lagMs);
+    const write = await writeOne(this.#reader);
+    if (write !== null) await this.drain([write], this.#reader.lagMs);
     return write;
   }
 
   /** Those that a read could still find. */
   #pending(writes: readonly Write[]): readonly Write[] {
-    return this.notFound(writes).filter(({ missing }) => missing === undefined);
+    return this.notFound(writes).filter((write) => this.canAsk(write));
   }
 
   async #askEach(writes: readonly Write[], onRead?: () => void): Promise<void> {
     const reader = this.#reader;
     this.#answeredAt = reader.now();
-    await inParallel(writes, async (write) => {
-      // Waiting for every read of a silent application to time out could take hours.
-      const isSilent = reader.isClosed() || reader.now() > this.#answeredAt + READ_TIMEOUT_MS;
-      if (isSilent) this.errors.set(write.id, this.last?.failure?.error ?? "no reply");
-      else await this.#ask([write]);
-      onRead?.();
-    });
+    await inParallel(
+      writes,
+      async (write) => {
+        // Waiting for every read of a silent application to time out could take hours.
+        const isSilent = reader.isClosed() || reader.now() > this.#answeredAt + READ_TIMEOUT_MS;
+        if (isSilent) this.errors.set(write.id, this.last?.failure?.error ?? "no reply");
+        else await this.#ask([write]);
+        onRead?.();
+      },
+      this.#lanes,
+    );
   }
 
   /** One request, which answers for all of these writes. */
   async #ask(writes: readonly Write[]): Promise<void> {
     const { application, via } = this.#reader;
-    const [first = { id: 0, picked: new Map() }] = writes;
-    this.last = await application.read(via, this.#read, first);
-    const { reply, failure } = this.last;
-    if (failure !== null && !this.#meansAbsent(this.last)) {
+    const first = writes[0] ?? { id: 0, picked: new Map() };
+    const exchange = await application.read(via, this.#read, first);
+    const { reply, failure } = exchange;
+    this.last = exchange;
+    if (failure !== null && !this.#meansAbsent(exchange, first)) {
       const said = this.#reader
         .hideSecrets(reply?.body ?? "")
         .replace(/\s+/g, " ")
@@ -194,8 +240,8 @@ export class Search {
       return;
     }
     const body = failure === null ? (reply?.body ?? "") : "";
-    if (application.file.isListing) this.#takeListing(listingOf(body));
-    else if (idsIn(body).includes(first.id)) this.counts.set(first.id, 1);
+    if (this.#read.by === "listing") this.#takeListing(listingOf(body));
+    else if (failure === null) this.#takeReply(exchange, body);
     this.#answeredAt = this.#reader.now();
     for (const { id } of writes) {
       this.#answered.add(id);
@@ -203,12 +249,26 @@ export class Search {
     }
   }
 
-  #meansAbsent({ reply }: Exchange): boolean {
+  /**
+   * An application may reply to an unknown id with an error of its own. With any status but a 2xx,
+   * that reply could have other causes too, so it does not show the loss of an acknowledged write.
+   */
+  #meansAbsent({ reply }: Exchange, { isOpen = false }: Write): boolean {
     if (reply === null) return false;
-    const { absentReply } = this.#reader.application;
-    return (
-      ABSENT.includes(reply.status) || (reply.status < 300 && shapeOf(reply.body) === absentReply)
-    );
+    if (ABSENT.includes(reply.status)) return true;
+    const { absentReply } = this.#reader.application.habitsOf(this.#read);
+    const isUsual =
+      reply.status === absentReply?.status && shapeOf(reply.body) === absentReply.shape;
+    return isUsual && (reply.status < 300 || isOpen);
+  }
+
+  #takeReply({ id, values, reply }: Exchange, body: string): void {
+    const { content } = this.#read;
+    const count =
+      content === undefined
+        ? idsIn(body).filter((found) => found === id).length
+        : Number(reply?.bytes?.equals(renderBytes(content, id, values)));
+    if (count > (this.counts.get(id) ?? 0)) this.counts.set(id, count);
   }
 
   #takeListing(listing: Listing): void {

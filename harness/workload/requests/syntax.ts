@@ -54,7 +54,7 @@ const COMMENT = /^\s*(#|\/\/)/;
 const NAME = /^\s*(?:#+|\/{2,})\s*@name(?:\s*=|\s)\s*(\S.*)/;
 /** `# @host = …` is a variable that was commented out. */
 const DIRECTIVE = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)(.*)/;
-const FLAGS = ["no-redirect", "no-cookie-jar"];
+const FLAGS = ["no-redirect", "no-cookie-jar", "retry"];
 /** The first three are read elsewhere. The others only affect an editor. */
 const OTHER_DIRECTIVES = ["name", "expect", "environment", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
@@ -157,6 +157,8 @@ function flagsOf({ names: [, secondName], directives }: Block): readonly string[
   }
   const unknown = directives.find(({ name }) => ![...FLAGS, ...OTHER_DIRECTIVES].includes(name));
   if (unknown !== undefined) throw mistake(unknown, `@${unknown.name} is not supported`);
+  const retry = directives.find(({ name, text }) => name === "retry" && text !== "");
+  if (retry !== undefined) throw mistake(retry, "@retry takes no value", "Write # @retry alone.");
   return directives.map(({ name }) => name).filter((name) => FLAGS.includes(name));
 }
 

@@ -26,7 +26,7 @@ export class UserAgent {
 
   constructor(file: RequestFile) {
     this.#file = file;
-    for (const { headers, at } of [file.read ?? [], ...file.setup, file.write].flat()) {
+    for (const { headers, at } of [...file.reads, ...file.setup, ...file.writes]) {
       const host = headers.find(([name]) => name === "host")?.[1];
       const origin = file.origins.find((line) => line.at === at);
       if (host !== undefined && origin !== undefined)

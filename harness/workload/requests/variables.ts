@@ -22,15 +22,19 @@ export interface Reference extends Line {
   readonly from: "setup" | "write";
   /** The request of that exchange. */
   readonly source: Block;
+  readonly side: "request" | "response";
   /** A header's name or a path in the body. */
   readonly path: string;
-  pick(exchange: { readonly request: Message; readonly response: Message }): string | undefined;
+  /** @param message that side of the exchange */
+  pick(message: Message): string | undefined;
 }
 
 type Variable =
   | Reference
   | { readonly from: "id" }
   | { readonly from: "file" | "environment"; readonly text: string }
+  /** A binary file. `text` stands for it in messages. */
+  | { readonly from: "bytes"; readonly text: string; readonly bytes: Buffer }
   | { readonly from: "dynamic"; readonly draw: () => string };
 
 export type Part = Variable & { readonly isEncoded?: boolean };
@@ -111,14 +115,13 @@ export class Compiler {
       block.scripts.flatMap(({ at, variables }) => {
         const pieces = variables.get(use.text);
         const isOfReply = pieces?.some((piece) => typeof piece !== "string") ?? false;
-        const isTooLate =
-          block === user || block === roles.read || (block === roles.write && user !== roles.read);
+        const isTooLate = !this.#mayUse(block);
         return pieces === undefined || (isOfReply && isTooLate) ? [] : [{ block, at, pieces }];
       }),
     );
     const setter =
       setters.find(({ block }) => block === user) ??
-      setters.find(({ block }) => block === roles.write) ??
+      setters.findLast(({ block }) => roles.writes.includes(block)) ??
       setters.findLast(({ block }) => roles.setup.includes(block)) ??
       (this.#sources.variables.get(use.text)?.some(({ text }) => text !== "")
         ? undefined
@@ -162,12 +165,18 @@ export class Compiler {
   }
 
   #reference(use: Line, source: Block, side: "request" | "response", field: ReplyField): Reference {
-    const { write, read } = this.#sources.roles;
-    if (source === read || source === this.#block || (source === write && this.#block !== read))
+    if (!this.#mayUse(source))
       throw mistake(use, `{{${use.text}}} needs a request that is not sent before this one`);
-    const readField = fieldReader(field, use);
-    const pick: Reference["pick"] = (exchange) => readField(exchange[side]);
-    return { ...use, from: source === write ? "write" : "setup", source, path: field.path, pick };
+    const from = this.#sources.roles.writes.includes(source) ? "write" : "setup";
+    return { ...use, from, source, side, path: field.path, pick: fieldReader(field, use) };
+  }
+
+  /** Whether that request is sent before this one. */
+  #mayUse(source: Block): boolean {
+    const { writes, reads } = this.#sources.roles;
+    const user = this.#block;
+    if (source === user || reads.includes(source)) return false;
+    return reads.includes(user) || writes.indexOf(source) < Math.max(0, writes.indexOf(user));
   }
 
   #fromEnvironment(use: Line): Template {
@@ -208,6 +217,15 @@ export function drawValues(parts: Template): Values {
     values.set(part, value);
   }
   return values;
+}
+
+/** As `render`, for a template that may hold binary files. */
+export function renderBytes(template: Template, id: number, values: Values): Buffer {
+  return Buffer.concat(
+    template.map((part) =>
+      part.from === "bytes" ? part.bytes : Buffer.from(render([part], id, values)),
+    ),
+  );
 }
 
 /**

@@ -69,7 +69,7 @@ await t.test("an application gets requests to fill in, and keeps its own", { ski
   t.notMatch(out + readFileSync(path, "utf8"), /correct-horse|battery-staple/);
   const run =
     "run stack-scenarios/restart-db.yaml --system docker-compose.yml --workload requests.http";
-  t.match(await inProject(cwd, run), { status: 4, err: /requests\.http:4: .*FILL_IN_WRITE_PATH/ });
+  t.match(await inProject(cwd, run), { status: 4, err: /requests\.http:6: .*FILL_IN_WRITE_PATH/ });
 
   writeFileSync(path, "mine");
   t.match((await init(cwd, "docker-compose.yml")).out, "kept    requests.http");

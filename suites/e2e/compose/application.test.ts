@@ -27,7 +27,7 @@ await t.test("the figures are the application's, at its site", options, async (t
   edit(cwd, "app.mjs", "createServer(", CARELESS);
   edit(cwd, "requests.http", "http://app:8080", "http://localhost:8080");
   edit(cwd, "requests.http", '{"name": "guest-{{id}}"}', "<@ ./entry.json");
-  writeFileSync(join(cwd, "entry.json"), '{"name": "{{$dotenv GUEST}}-{{id}}"}');
+  writeFileSync(join(cwd, "entry.json"), '{"name": "guest-{{id}}", "by": "{{$dotenv GUEST}}"}');
   writeFileSync(join(cwd, ".env"), "GUEST=incognito\n");
   const line = "run level2/kill-active --guest ./compose.yml#db --workload ./requests.http";
   const { status, out, err } = await inProject(cwd, `${line} --site b=app --rate 10`);

@@ -46,6 +46,15 @@ createServer(async (request, response) => {
 }).listen(8080);
 `;
 
+const REQUESTS = `### write
+POST http://app:8080/entries
+
+{"name": "guest-{{id}}"}
+
+### read
+GET http://app:8080/entries/{{write.response.body.$.id}}
+`;
+
 const LINE = "limits --guest ./compose.yml#db --workload ./requests.http";
 /** Each commit takes a round trip. After a failover, each statement takes one more. */
 const TRIPS = {
@@ -62,6 +71,7 @@ for (const [name, loops, flags] of [
   await t.test(`both placements are counted ${name}`, { ...options }, async (t) => {
     const cwd = copyOfGuestbook(t);
     writeFileSync(join(cwd, "app.mjs"), APP);
+    writeFileSync(join(cwd, "requests.http"), REQUESTS);
     const { exitCode, stdout, stderr } = await besideLoops(
       loops,
       () => faultline(`${LINE} ${QUESTION}${flags}`, cwd).ended,

@@ -40,11 +40,12 @@ export function readLiveRequests(
     );
   const file = resolve(cwd, workload);
   const { origins, inputs, notes } = requestFileAt(file);
-  const files = Object.keys(inputs.files);
+  const files = Object.keys({ ...inputs.files, ...inputs.binaries });
   for (const path of files) requireReadable(path);
   const stack = { nodes: nodesOf(config) };
+  // A live cluster sends no read, so an optional one cannot make it fail.
   const targets = origins
-    .filter(({ text }) => addressOfUrl(text).address !== CLUSTER_HOST)
+    .filter(({ text, isOptional }) => !isOptional && addressOfUrl(text).address !== CLUSTER_HOST)
     .map((origin) => targetOf(origin, stack));
   return {
     file,

@@ -9,7 +9,8 @@ export const REQUESTS_FILE = "requests.http";
 const OTHERS_MAX = 4;
 
 /**
- * Each placeholder is an unknown name, so a run refuses the file until all are replaced.
+ * Each placeholder is an unknown name, so a run refuses the file until they are replaced. One in
+ * the second read only leaves that read out, with a note.
  * Django and Rails refuse a service's name as the host, so the requests name localhost.
  */
 export function requestsFor(entrance: Entrance | undefined): string {
@@ -18,6 +19,8 @@ export function requestsFor(entrance: Entrance | undefined): string {
     entrance?.publishedUrl ?? entrance?.url ?? "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
   return `# Faultline repeats the write during each fault, each time with a new id.
 # A reply with status 2xx acknowledges it. For a login, see docs/reference/http-files.md.
+# If your clients retry, add the line "# @retry" here, and their idempotency key as a
+# header, such as "Idempotency-Key: {{id}}". The write must then be stored exactly once.
 # @name write
 POST ${at}/{{FILL_IN_WRITE_PATH}}${host}
 Content-Type: application/json
@@ -29,6 +32,12 @@ Content-Type: application/json
 # list all writes, or fetch one by the id or by a field of the write's reply.
 # @name read
 GET ${at}/{{FILL_IN_READ_PATH}}${host}
+
+###
+# Optional: add a read for each other table, file or queue that the write changes.
+# With two reads that use {{id}} or list all writes, a run also finds half-done writes.
+# @name read-more
+GET ${at}/{{FILL_IN_SECOND_READ_PATH}}${host}
 `;
 }
 
@@ -55,6 +64,7 @@ export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean)
     ...(best === undefined ? ["the service and its port inside the container"] : []),
     "the path and body of a request that stores something",
     "the path of one that reads it back",
+    "optionally, a second read from another table or store",
   ];
   return [
     urls.length === 0 ? place : `${place} Other candidates: ${urls.join(", ")}`,

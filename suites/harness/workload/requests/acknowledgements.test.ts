@@ -22,7 +22,7 @@ async function errorsFor(t: Test, rules: string, stored: Reply, replies: readonl
   );
   const load = await proved(t, shop, `${rules}\n${fileOf("/orders")}`);
   const left = [...replies];
-  shop.handle = () => left.shift() ?? null;
+  shop.handle = ({ line }, usual) => (line.startsWith("POST") ? (left.shift() ?? null) : usual());
   const endings = await load.write(replies.length);
   return endings.map((ending) => (ending.kind === "ok" ? "ok" : ending.error));
 }

@@ -87,6 +87,36 @@ await t.test("a read that gets no reply shows no loss", async (t) => {
   t.match(await load.judge(), { lost: 0, reads: /^fail: .* of 1 acknowledged write/ });
 });
 
+await t.test("without a fresh copy, the moment of a listing's first failure decides", async (t) => {
+  const judged = async (before: (shop: Shop) => void, atFault: (shop: Shop) => void) => {
+    const shop = new Shop();
+    const load = await proved(t, shop, fileOf(LIST), { skipsPauses: true });
+    const watch = async (): Promise<void> => {
+      const reads = () => shop.seen.filter(({ line }) => line === `GET ${LIST}`).length;
+      // Once a second read has begun, the first one has ended.
+      for (const wanted = reads() + 2; reads() < wanted; load.skip(50)) await load.write(1);
+    };
+    await watch();
+    before(shop);
+    await watch();
+    load.fault();
+    atFault(shop);
+    await watch();
+    await watch();
+    answer(shop, "GET", CORRUPT);
+    await watch();
+    return (await load.judge()).reads;
+  };
+  const keep = (): void => undefined;
+  const spoil = (shop: Shop): void => answer(shop, "GET", CORRUPT);
+  t.match(await judged(keep, spoil), /^fail: writes succeed, .*It worked until fault 1$/);
+  t.match(await judged(spoil, keep), /^unknown: .*It began to fail before any fault/);
+  t.match(
+    await judged(keep, keep),
+    /^unknown: .*It still worked after a fault, and may have grown/,
+  );
+});
+
 await t.test("a listing that the load may have made too long is unknown", async (t) => {
   for (const setting of [{ copy: outgrown() }, {}]) {
     const load = await proved(t, outgrown(), fileOf(LIST), setting);

@@ -82,10 +82,13 @@ await t.test("requests are read as the editors read them", (t) => {
 });
 
 await t.test("a read is a listing only if it uses nothing of a write", (t) => {
-  t.equal(parse(withRead("GET http://shop/")).isListing, true);
-  t.equal(parse(withRead("GET http://shop/{{id}}")).isListing, false);
-  t.equal(parse(withRead("GET {{write.response.headers.Location}}")).isListing, false);
-  t.equal(parse("### Write\nPUT http://a/{{id}}\n### @name read\nhttp://a").isListing, true);
+  t.equal(parse(withRead("GET http://shop/")).reads[0]?.by, "listing");
+  t.equal(parse(withRead("GET http://shop/{{id}}")).reads[0]?.by, "id");
+  t.equal(parse(withRead("GET {{write.response.headers.Location}}")).reads[0]?.by, "reply");
+  t.equal(
+    parse("### Write\nPUT http://a/{{id}}\n### @name read\nhttp://a").reads[0]?.by,
+    "listing",
+  );
   t.match(parse("// @name = setup\nhttp://a\n###\nhttp://b"), {
     setup: { length: 1 },
     origins: { length: 2 },
@@ -120,7 +123,7 @@ await t.test("what is not supported is refused with its line", (t) => {
     "GET http://shop/\nAuthorization: Digest a b": "2: of the editors' logins",
     "POST http://shop/\nX-REQUEST-TYPE: GraphQL": "2: GraphQL",
     "POST http://shop/\n\n< ./none.json": "3: cannot read",
-    "POST http://shop/\n\n< ./image.png": "3: only files of UTF-8 text",
+    "POST http://shop/\n\n<@ ./image.png": "3: only files of UTF-8 text",
     [`${WRITE}###\n# @name raed\nGET http://shop/`]:
       '4: no request is named read, but one is named "raed"',
     "GET http://shop/a\n###\nGET http://shop/b": "1: none of the 2 requests is named write",
@@ -172,7 +175,7 @@ await t.test("a script's variable is read only if it copies a value of the reply
   for (const [value, expected] of Object.entries(copies)) {
     const { write, notes } = withScript(`client.global.set("token", ${value});`);
     const [reference] = write.body.flatMap((part) => ("pick" in part ? part : []));
-    t.same([reference?.pick({ request: response, response }), notes], [expected, []], value);
+    t.same([reference?.pick(response), notes], [expected, []], value);
   }
   for (const value of ["response.body.a.trim()", "response.body.a + 1", "sign(response.body)"])
     t.throws(() => withScript(`client.global.set("token", ${value})`), /script at a.http:3/, value);

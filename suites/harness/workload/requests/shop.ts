@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
 import { type AddressInfo, connect } from "node:net";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 import type { Test } from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
@@ -18,7 +18,7 @@ import { bench, endpointOf } from "../bench.ts";
 export const PASSWORD = "open sesame/42";
 /** Null drops the connection. */
 export type Reply = readonly [status: number, body?: unknown, headers?: OutgoingHttpHeaders] | null;
-type Request = Pick<IncomingMessage, "headers"> & { line: string; body: string };
+type Request = Pick<IncomingMessage, "headers"> & { line: string; body: string; bytes: Buffer };
 
 export class Shop {
   /** An order's number is its place here, so numbers are used again after a loss. */
@@ -30,8 +30,9 @@ export class Shop {
   /** @returns the port */
   async listen(t: Test): Promise<number> {
     const server = createServer((request, response) => {
-      void text(request).then((body) => {
-        const seen = { line: `${request.method} ${request.url}`, headers: request.headers, body };
+      void buffer(request).then((bytes) => {
+        const line = `${request.method} ${request.url}`;
+        const seen = { line, headers: request.headers, body: bytes.toString(), bytes };
         this.seen.push(seen);
         const [status, content = "", headers] = this.handle(seen, () => this.#reply(seen)) ?? [];
         const isRaw = typeof content === "string" || Buffer.isBuffer(content);
@@ -109,7 +110,7 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const load = new RequestLoad(file, { clock, target, options, earlierSetup });
+  const load = new RequestLoad(file, { clock, target, options, earlierSetup, recorder });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());
@@ -129,6 +130,10 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     target,
     history,
     progress,
+    events,
+    skip(ms: number): void {
+      skippedUs += 1_000 * ms;
+    },
     nowMs: () => clock.now() / 1_000,
     skippedMs: () => skippedUs / 1_000,
     async write(count: number): Promise<readonly Ending[]> {
@@ -138,6 +143,7 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     },
     /** Each check as `verdict: why`. */
     async judge() {
+      await load.finishRetries(clock.now() + 30_000_000);
       await load.readBack(recorder.slot(), (line) => progress.push(line));
       const operations = operationsOf(history.lines);
       const { check, lost } = checkDurability(operations, events);

@@ -18,7 +18,7 @@ function pool(sizeAt: (ms: number) => number, status = 503): Reader {
   const pause = async (ms: number): Promise<void> => {
     nowMs += ms;
   };
-  const application = { file: {}, write, setUp: async () => null };
+  const application = { file: { reads: [] }, write, setUp: async () => null };
   return { application, now: () => nowMs, pause, isClosed: () => false } as unknown as Reader;
 }
 

@@ -95,7 +95,8 @@ await t.test(
     const load = await proved(t, shop, fileOf(LIST));
     await load.write(2);
     const replies: Reply[] = [null, [502], [303, "", { location: "/login" }], [429]];
-    const before = shop.seen.length;
+    const posts = () => shop.seen.filter(({ line }) => line.startsWith("POST")).length;
+    const before = posts();
     replying(
       "POST",
       (usual) => usual() && (replies.length > 0 ? (replies.shift() ?? null) : [201]),
@@ -106,7 +107,7 @@ await t.test(
       { kind: "info", error: "status 303 to the login page", body: "" },
       { kind: "fail", error: "status 429, expected 2xx", body: "" },
     ]);
-    t.equal(shop.seen.length, before + 4);
+    t.equal(posts(), before + 4);
     const unanswered = shop.orders.at(-4) ?? "";
     shop.orders.push(unanswered);
     const duplicates = `fail: 1 of 6 listed writes stored more than once, e.g. id ${unanswered.slice(4)} 2 times`;

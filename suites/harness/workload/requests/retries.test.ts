@@ -1,0 +1,74 @@
+/** With `# @retry`, an unanswered write is sent again, and must then be stored exactly once. */
+import t from "tap";
+import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { brokenRules, invokesIn } from "../kept-history.ts";
+import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
+import { proved } from "./shop.ts";
+
+t.setTimeout(300_000);
+const RETRY = "# @retry";
+
+async function retried(shop: Ledger, reads: Record<string, string>, first: Outcome) {
+  const load = await proved(t, shop, ledgerFile(reads, RETRY));
+  await load.write(2);
+  load.fault();
+  shop.next.push(first);
+  await load.write(1);
+  return { ...load, checks: await load.judge() };
+}
+
+for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
+  await t.test(`a retry that is read by ${Object.values(reads).join(", ")}`, async (t) => {
+    const shop = new Ledger();
+    const { checks, history } = await retried(shop, reads, [TABLES, null]);
+    t.match(checks, { durability: /^pass: 3 of 3/, duplicates: /^pass: .*each stored once/ });
+    t.same(brokenRules(history.lines), []);
+    const [first, again] = invokesIn(history.lines).slice(2);
+    t.has(again, { value: first?.value, role: "load", isRetry: true });
+    const bodies = shop.seen
+      .map(({ body }) => body)
+      .filter((it) => it.startsWith(`${first?.value}`));
+    t.same(bodies, [bodies[0], bodies[0]], "with the same generated values");
+
+    const careless = Object.assign(new Ledger(), { isIdempotent: false });
+    const doubled = (await retried(careless, reads, [TABLES, [503]])).checks;
+    t.match(doubled, { lost: 0, duplicates: /^fail: 1 of .* id \d+ 2 times.* fault 1\)$/ });
+  });
+}
+
+await t.test("a retry that acknowledges a half-done write has lost a part", async (t) => {
+  const { checks } = await retried(new Ledger(), BY_ID, [["orders"], null]);
+  t.match(checks, { lost: 1, durability: /^fail: .*nothing in "read-ledger"$/ });
+});
+
+await t.test("a reply that repeats the id shows no second copy", async (t) => {
+  const shop = new Ledger();
+  shop.onRead = (_line, found) => [200, { rows: found, newest: found[0] }];
+  t.match((await retried(shop, BY_ID, [TABLES, null])).checks, { duplicates: /^pass: 1 retried/ });
+});
+
+await t.test("a refusal is final, and a write that always fails is given up", async (t) => {
+  const shop = new Ledger();
+  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
+  const usual = shop.handle;
+  shop.next.push([[], [400]], [[], [500]]);
+  await load.write(2);
+  const [refused, poison] = shop.seen.slice(-2).map(({ body }) => body);
+  shop.handle = (request, reply) => (request.body === poison ? [500] : usual(request, reply));
+  const sends = (wanted?: string) => shop.seen.filter(({ body }) => body === wanted).length;
+  while (sends(poison) < 6) {
+    load.skip(100);
+    await load.write(1);
+  }
+  t.match(await load.judge(), { durability: /^pass/, atomicity: /^pass: 1 .* 1 absent/ });
+  t.same([sends(refused), sends(poison)], [1, 6]);
+});
+
+await t.test("a @retry that could have no effect is refused", async (t) => {
+  for (const [text, message] of [
+    ["# @retry\nPOST http://a/{{id}}", /a\.http:1: @retry applies only/],
+    [ledgerFile({ "read\n# @retry": "/orders" }), /a\.http:8: @retry applies only/],
+    [ledgerFile(BY_ID, "# @retry 3"), /a\.http:2: @retry takes no value/],
+  ] as const)
+    t.throws(() => parseRequestFile(text, "/a.http", {}), { code: "BAD_SCENARIO", message });
+});
