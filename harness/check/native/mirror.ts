@@ -9,6 +9,7 @@
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { byTime } from "../recovery/gaps.ts";
 import { describeUnreachedGuest } from "../unreached-guest.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
@@ -76,22 +77,29 @@ function bootsOf(events: readonly RunEvent[], all: readonly AcknowledgedWrite[])
   const starts = guestStarts(events);
   const reports = events.filter((event) => isEvent(event, "guest-io"));
   const writeBacks = eventsNamed(events, "written-back");
+  const reportsDuring = byTime(
+    reports,
+    ({ at, spanUs }) => at - spanUs,
+    ({ at }) => at,
+  );
+  const ackedDuring = byTime(all, ({ ackedAt }) => ackedAt);
   const boots = starts.map((start, index) => {
     const end = starts[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     // The run's own write-back is no flush of the program.
     const { at: from } = writeBacks.findLast(({ at }) => at > start.at && at < end) ?? start;
     const isDuring = (at: Micros): boolean => at > from && at < end;
-    const periods = reports
+    const periods = reportsDuring(from, end)
       .filter(({ source, at }) => source === start.source && isDuring(at))
       .map(({ at, spanUs, bytes }) => ({ from: at - spanUs, to: at, bytes }));
-    // In a split brain, the other host may have taken a write.
-    const busy = reports.filter(({ bytes }) => bytes > 0);
     const idle = idleSpansOf(periods);
-    const writes = all.filter(({ ackedAt }) => isDuring(ackedAt));
+    const writes = ackedDuring(from, end).filter(({ ackedAt }) => isDuring(ackedAt));
     const unmirrored = writes.filter(
       ({ operation: { invokedAt }, ackedAt }) =>
         idle.some(({ from, to }) => from <= invokedAt && ackedAt <= to) &&
-        !busy.some(({ at, spanUs }) => at - spanUs < ackedAt && invokedAt < at),
+        // In a split brain, the other host may have taken a write.
+        !reportsDuring(invokedAt, ackedAt).some(
+          ({ at, spanUs, bytes }) => bytes > 0 && at - spanUs < ackedAt && invokedAt < at,
+        ),
     );
     return { periods, writes, unmirrored, isLast: index === starts.length - 1 };
   });

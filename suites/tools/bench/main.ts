@@ -19,6 +19,7 @@ import { failovers } from "./failovers.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { headline } from "./headline.ts";
 import { images } from "./images.ts";
+import { judgeCost } from "./judge.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { live } from "./live.ts";
@@ -86,6 +87,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  judge: { title: "The judge on a series of failovers", measure: judgeCost },
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   live: { title: "A cluster that stays up, `local`", measure: live },
   application: { title: "The guest book after a crash, `compose`", measure: application },

@@ -11,6 +11,7 @@
 
 import { nameOf } from "../../../check/events.ts";
 import type { Operation } from "../../../check/operations.ts";
+import { byTime } from "../../../check/recovery/gaps.ts";
 import { RECOVERY_HOST } from "../../../record/dr.ts";
 import type { Micros, RunEvent } from "../../../record/types.ts";
 import type { Impairment, VmRecord } from "../../../rig/definition.ts";
@@ -95,12 +96,14 @@ export function periodsOf(record: VmRecord): readonly Period[] {
   const cluster = new Cluster(record);
   // A host cannot know of a fault that came just before its claim.
   const noticeUs = 1_000 * (timingOf(spec).silence * 0.75);
+  const sentDuring = byTime(operations, ({ invokedAt }) => invokedAt);
+  const steps = changes.filter(({ what }) => what === "fault");
   return changes.map((event, index) => {
     const { at } = event;
     apply(event, cluster);
     if (event.what === "granted" && at - cluster.changedAt >= noticeUs) {
-      const next = changes.find((later) => later.what === "fault" && later.at > at);
-      if (!wasServed(operations, at, next?.at ?? watchedTo)) cluster.blocker = event["holder"];
+      const next = steps.find((later) => later.at > at)?.at ?? watchedTo;
+      if (!wasServed(sentDuring(at, next), at, next)) cluster.blocker = event["holder"];
     }
     const faults = impairments.filter(({ from, to }) => from <= at && at < to);
     cluster.faults = faults;

@@ -8,6 +8,7 @@
 
 import type { Operation } from "../../../check/operations.ts";
 import { guestSpansIn } from "../../../check/owners/guest-time.ts";
+import { byTime } from "../../../check/recovery/gaps.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
 import { bootMsOf } from "../../../guests/registry.ts";
@@ -50,10 +51,17 @@ export function checkLiveness(
     (left, right) => left.from - right.from,
   );
   const scope = ofGuest.length === 0 ? "" : ", without the guest's own time";
+  const writesDuring = byTime(writes, ({ to }) => to);
+  const pausesDuring = byTime(
+    pauses,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
   let longestMs = 0;
   for (const span of spans) {
-    const { from, to } = longestGap(span, writes, pauses);
-    const gapMs = Math.round(lengthOutside({ from, to }, pauses) / 1_000);
+    const paused = pausesDuring(span.from, span.to);
+    const { from, to } = longestGap(span, writesDuring(span.from, span.to), paused);
+    const gapMs = Math.round(lengthOutside({ from, to }, paused) / 1_000);
     const faults = [...new Set(span.faults.map(({ fault }) => fault))];
     const limitMs = boundMs + Math.max(0, ...span.faults.map(({ unnoticedMs }) => unnoticedMs));
     if (gapMs > limitMs) {
@@ -74,8 +82,13 @@ function guestTimeIn(
   periods: readonly Period[],
 ): readonly Span[] {
   const switches = clientSites.map((site) => SWITCH_AT[site]);
+  const during = byTime(
+    periods,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
   return guestSpansIn(events, { hasApplication, switches }).flatMap((span) =>
-    periods
+    during(span.from, span.to)
       .filter(({ obstacles }) => obstacles.get(span.host) === null)
       .map(({ from, to }) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
       .filter(({ from, to }) => from < to),
@@ -130,16 +143,18 @@ export function outagesByDesign(
   const causes = periods
     .map((period) => ({ from: period.from, why: causeOf(period) }))
     .filter(({ why }, index, all) => why !== all[index - 1]?.why);
+  const endedDuring = byTime(operations, ({ end }) => (end.kind === "ok" ? end.at : 0));
   return causes.flatMap(({ from, why }, index) => {
     const to = causes[index + 1]?.from ?? periods.at(-1)?.to ?? from;
     if (why === null) return [];
     // The active host serves on until its lease ends.
-    const stoppedAt = operations.reduce(
+    const ended = endedDuring(from, to);
+    const stoppedAt = ended.reduce(
       (last, { end }) =>
         end.kind === "ok" && end.at < (from + to) / 2 ? Math.max(last, end.at) : last,
       from,
     );
-    if (to - stoppedAt < OUTAGE_MIN_US || wasServed(operations, stoppedAt, to)) return [];
+    if (to - stoppedAt < OUTAGE_MIN_US || wasServed(ended, stoppedAt, to)) return [];
     return { fromMs: stoppedAt / 1_000, durationMs: (to - stoppedAt) / 1_000, why };
   });
 }
