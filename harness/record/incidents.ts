@@ -49,6 +49,8 @@ export interface Incident extends GapFigures {
   readonly isUnchecked?: boolean;
   /** Of `downtimeMs`, once it has ended with a takeover. */
   readonly stages?: Stages;
+  /** The rule that the measured gap broke. The incident then has no gaps and no stages. */
+  readonly brokenRule?: string;
   /** The VM has one copy by the operator's choice. */
   readonly isUnprotected?: boolean;
   /** Null where there are no mirrored disks. */
@@ -105,6 +107,7 @@ const incident = v.object({
   pings: v.exactOptional(gapFigures),
   isUnchecked: v.exactOptional(v.boolean()),
   stages: v.exactOptional(stages),
+  brokenRule: v.exactOptional(v.string()),
   isUnprotected: v.exactOptional(v.boolean()),
   peakBlocks: figure,
   redundantMs: figure,

@@ -214,6 +214,8 @@ export interface Recovery {
    * exceeds 5 × the longest baseline gap.
    */
   readonly silentMs?: number;
+  /** The rule that the measured downtime broke. It is withheld, although the service returned. */
+  readonly brokenRule?: string;
   /** The parts of the downtime, such as detection and boot. */
   readonly stages: Stages;
   /** Time to redundancy: all the time without it after the fault. Null: it was not restored. */

@@ -53,6 +53,7 @@ const recovery = v.looseObject({
   measuredMs: figure,
   resolutionMs: figure,
   silentMs: v.exactOptional(number),
+  brokenRule: v.exactOptional(text),
   stages: v.objectWithRest(
     { detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure },
     figure,

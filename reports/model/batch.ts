@@ -94,7 +94,9 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0 };
   for (const { verdict } of verdicts) counts[verdict] += 1;
   const endless = figures.filter(({ downtimeMs }) => downtimeMs === Infinity).length;
-  const inexact = figures.filter(({ worst }) => worst?.interruptionMs === null).length;
+  const inexact = figures.filter(
+    ({ worst, downtimeMs }) => worst?.interruptionMs === null && downtimeMs !== null,
+  ).length;
   const runsWith = (kind: Caveat["kind"]): number =>
     figures.filter((run) => hasCaveat(run, kind)).length;
   const lost = known(figures.map(({ lostWrites }) => lostWrites));

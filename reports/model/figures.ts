@@ -75,7 +75,7 @@ export interface RunFigures {
 export function figuresOf(run: VerdictDocument): RunFigures {
   const { recovery, checks, broken } = run;
   const worst = longestOf(recovery);
-  const downtimeMs = worst === null ? null : spanOf(worst);
+  const downtimeMs = worst === null || worst.brokenRule !== undefined ? null : spanOf(worst);
   const isJudged = (name: string): boolean =>
     checks.some((check) => check.name === name && check.verdict !== "unknown");
   const problems = WORST_FIRST.flatMap((verdict) =>

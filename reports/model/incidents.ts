@@ -104,6 +104,8 @@ function siteText(
 
 function noReplyOf(incident: Incident, figures: GapFigures): Fact {
   const { downtimeMs, downtimeBySiteMs, resolutionMs } = figures;
+  if (incident.brokenRule !== undefined)
+    return { label: NO_REPLY, value: "withheld", detail: incident.brokenRule, tone: "unknown" };
   if (downtimeMs === null) return { label: NO_REPLY, value: "not measured" };
   const { value, range } = gapText(incident, figures, downtimeMs);
   const sites = Object.entries(downtimeBySiteMs);

@@ -117,7 +117,7 @@ export function worstLatency(
 }
 
 function downtime(
-  { interruptionMs, measuredMs, resolutionMs, silentMs }: Recovery,
+  { interruptionMs, measuredMs, resolutionMs, silentMs, brokenRule }: Recovery,
   time: TimeFormat,
 ): Fact {
   const label = "downtime";
@@ -125,6 +125,7 @@ function downtime(
     silentMs === undefined
       ? ""
       : `; no successful reply in the last ${time(silentMs, resolutionMs)}`;
+  if (brokenRule !== undefined) return unknown(label, `withheld: ${brokenRule}`);
   if (measuredMs === null) return unknown(label, `no recovery was observed${silence}`);
   const error = `± ${time(resolutionMs ?? 0, 1)}`;
   if (interruptionMs !== null)

@@ -26,7 +26,9 @@ export function caveatsOf(runs: readonly VerdictDocument[]): readonly string[] {
 /** Rounded to its resolution. */
 export function longestDowntime(runs: readonly VerdictDocument[]): string {
   const worst = longestOf(runs.flatMap(({ recovery }) => recovery));
-  return worst === null ? "not measured" : roundedMs(spanOf(worst), worst.resolutionMs);
+  return worst === null || worst.brokenRule !== undefined
+    ? "not measured"
+    : roundedMs(spanOf(worst), worst.resolutionMs);
 }
 
 /** The scenario stops the service on purpose, so its downtime says nothing about failover. */

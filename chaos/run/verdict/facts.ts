@@ -96,6 +96,7 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
         timeoutMs: plan.workload.probeTimeoutMs ?? plan.workload.spec.timeoutMs,
         // A restart behind a load balancer may fail only the requests that were in flight.
         countsCutOff: usesServices(plan.bed),
+        hasOwnRequests: evidence.setup.hasApplication,
         areSeparate: plan.failovers !== undefined,
         isServiceRequired: plan.budget === "inside" && !evidence.isBeyondPromises,
       },

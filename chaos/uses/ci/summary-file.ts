@@ -32,6 +32,7 @@ const verdictSchema = v.object({
       interruptionMs: figure,
       measuredMs: figure,
       resolutionMs: figure,
+      brokenRule: v.optional(v.string()),
       redundantMs: figure,
     }),
   ),

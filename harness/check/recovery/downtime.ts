@@ -72,6 +72,10 @@ export function downtimeOf<Own extends ProbeGap>(
   if (gap === null) return null;
   const wait = longestOf(waits) ?? gap;
   // A wait caused by the same gap differs from it by at most a probe period or a baseline wait.
-  const isWaitLonger = lengthOf(wait) > lengthOf(gap) + Math.max(gap.pauseUs, baselineWaitUs);
-  return { gap, span: isWaitLonger ? wait : gap };
+  // Any other must only be longer than the gap, and than the waits of the baseline.
+  const isOfGap = wait.from >= gap.from - gap.pauseUs && wait.from < gap.to;
+  const explainedUs = isOfGap
+    ? lengthOf(gap) + Math.max(gap.pauseUs, baselineWaitUs)
+    : Math.max(lengthOf(gap) + gap.pauseUs, baselineWaitUs);
+  return { gap, span: lengthOf(wait) > explainedUs ? wait : gap };
 }

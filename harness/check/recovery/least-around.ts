@@ -14,9 +14,13 @@ interface Sample {
 /**
  * Returns the latency floor at a time: the larger of the minima within `span` before and after it,
  * or 0 without samples. A lasting change raises it at once; an outage shorter than `span` never
- * does.
+ * does. A minimum above `riseMax` after that time is the start of an outage, and does not count.
  */
-export function leastAround(samples: readonly Sample[], span: Micros): (at: Micros) => Micros {
+export function leastAround(
+  samples: readonly Sample[],
+  span: Micros,
+  riseMax = Infinity,
+): (at: Micros) => Micros {
   const ordered = samples.toSorted((left, right) => left.at - right.at);
   const before = leastBefore(ordered, span);
   const mirrored = ordered.map(({ at, took }) => ({ at: -at, took })).reverse();
@@ -26,7 +30,8 @@ export function leastAround(samples: readonly Sample[], span: Micros): (at: Micr
     const isNear = (index: number): boolean =>
       Math.abs((ordered[index]?.at ?? Number.POSITIVE_INFINITY) - at) <= span;
     const last = isNear(next - 1) ? (before[next - 1] ?? 0) : 0;
-    return Math.max(last, isNear(next) ? (behind[next] ?? 0) : 0);
+    const coming = isNear(next) ? (behind[next] ?? 0) : 0;
+    return coming > riseMax ? last : Math.max(last, coming);
   };
 }
 

@@ -19,13 +19,23 @@ export interface TimedWrite {
 /** From when the reply was due until the write ended. */
 export type Wait = Gap & Pick<TimedWrite, "sentAt" | "isAnswered">;
 
-export interface Waits {
+/** The latency before the fault. */
+export interface UsualLatency {
+  /** The baseline's median. */
+  readonly usualUs: Micros;
+  /** A lower latency differs from every write of the baseline by more than the resolution. */
+  readonly warmBelowUs: Micros;
+  /** The end of the baseline. */
+  readonly until: Micros;
+}
+
+export interface Waits extends UsualLatency {
+  /** The fastest write of the baseline. No link on its way can have a longer delay. */
+  readonly fastestUs: Micros;
   /** Each runs from when a reply was due until the client got it or gave up. */
   readonly spans: readonly Gap[];
   /** The waits of acknowledged writes. */
   readonly answered: readonly Wait[];
-  /** The baseline's median latency. */
-  readonly usualUs: Micros;
   /** The longest wait of the baseline, in microseconds. */
   readonly baselineLongest: number;
 }
@@ -52,15 +62,21 @@ const DISTANT_MAX: Micros = 1_000_000;
 
 /**
  * A reply is due after the usual latency or the latency floor at that time, so distance does not
- * count as downtime.
+ * count as downtime. A floor below the baseline's fastest write shows that the service has warmed
+ * up, and replaces the usual latency.
  */
-export function waitOfEach(writes: readonly TimedWrite[], usualUs: Micros): readonly Wait[] {
+export function waitOfEach(
+  writes: readonly TimedWrite[],
+  { usualUs, warmBelowUs, until }: UsualLatency,
+): readonly Wait[] {
   const latencies = writes
     .filter(({ isAnswered }) => isAnswered)
     .map(({ sentAt, endedAt }) => ({ at: sentAt, took: endedAt - sentAt }));
-  const least = leastAround(latencies, AROUND);
+  const least = leastAround(latencies, AROUND, DISTANT_MAX);
   return writes.map(({ sentAt, endedAt, isAnswered }) => {
-    const from = sentAt + Math.max(usualUs, Math.min(least(sentAt), DISTANT_MAX));
+    const floor = least(sentAt);
+    const isWarmer = sentAt >= until && floor > 0 && floor < warmBelowUs;
+    const from = sentAt + (isWarmer ? floor : Math.max(usualUs, Math.min(floor, DISTANT_MAX)));
     return { from, to: endedAt, sentAt, isAnswered };
   });
 }
@@ -76,13 +92,15 @@ export function spansOf(waits: readonly Wait[]): readonly Wait[] {
 }
 
 /** @param writes in the order in which they were sent */
-export function waitsOf(writes: readonly TimedWrite[], baseline: Gap): Waits {
+export function waitsOf(writes: readonly TimedWrite[], baseline: Gap, periodUs = 0): Waits {
   const isInBaseline = (at: Micros): boolean => at >= baseline.from && at < baseline.to;
   const latencies = writes
     .filter(({ sentAt, isAnswered }) => isAnswered && isInBaseline(sentAt))
     .map(({ sentAt, endedAt }) => endedAt - sentAt);
   const usualUs = percentile(latencies, 0.5) ?? 0;
-  const waits = waitOfEach(writes, usualUs);
+  const fastestUs = latencies.reduce((least, us) => Math.min(least, us), usualUs);
+  const usual = { usualUs, warmBelowUs: fastestUs - periodUs, until: baseline.to };
+  const waits = waitOfEach(writes, usual);
   const answered = waits.filter(({ isAnswered }) => isAnswered);
   const spans = spansOf(waits);
   const baselineLongest = spans.reduce(
@@ -90,7 +108,7 @@ export function waitsOf(writes: readonly TimedWrite[], baseline: Gap): Waits {
       isInBaseline(from) && to < baseline.to ? Math.max(longest, to - from) : longest,
     0,
   );
-  return { spans, answered, usualUs, baselineLongest };
+  return { spans, answered, ...usual, fastestUs, baselineLongest };
 }
 
 /**

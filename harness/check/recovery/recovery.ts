@@ -15,24 +15,22 @@ import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
 import { applicationMeter } from "./application.ts";
+import { hasServicesInFront, rebootsIn, ruleBrokenByReply } from "./boots.ts";
 import { downtimeOf, tallyOf } from "./downtime.ts";
-import {
-  byTime,
-  type During,
-  type FaultWindow,
-  type Gap,
-  gapsIn,
-  lengthOf,
-  paceAt,
-  windowOf,
-} from "./gaps.ts";
+import { byTime, type During, type Gap, lengthOf } from "./gaps.ts";
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { allowForPauses } from "./pauses.ts";
-import { openWait } from "./probe-waits.ts";
 import { type FaultEffect, type RedundancyFigures, redundancyMeter } from "./redundancy.ts";
 import { type Lag, spacingIn, worstLag } from "./resolution.ts";
-import { baselineOf, GAP_FACTOR, gapsOf, probesOf, type SiteProbe } from "./site-probes.ts";
-import { NO_STAGES, recoveryEvents, stagesOf } from "./stages.ts";
+import {
+  baselineOf,
+  GAP_FACTOR,
+  observerOf,
+  type Probed,
+  probesOf,
+  type SiteProbe,
+} from "./site-probes.ts";
+import { NO_STAGES, recoveryEvents, ruleBrokenByStages, stagesOf } from "./stages.ts";
 
 export interface RecoveryOptions {
   /** End of the measurement. If null, it ends with the last probe. */
@@ -45,6 +43,8 @@ export interface RecoveryOptions {
   readonly isServiceRequired?: boolean;
   /** Availability includes the requests that the first fault cut off. Default false. */
   readonly countsCutOff?: boolean;
+  /** The probe sends the user's requests. Unless the record says where, that may be any service. */
+  readonly hasOwnRequests?: boolean;
   /** Each fault was injected after the recovery from the one before, so they share no gap. */
   readonly areSeparate?: boolean;
   /** Default: each fault is one failure, which lasts until it is healed. */
@@ -83,7 +83,8 @@ export function checkRecovery(
   const faults = faultsOf(events);
   const probing = operations.filter(({ role }) => role === "probe");
   const period = options.probePeriodUs ?? 2_000;
-  const probes = probesOf(lines, probing, events, period);
+  const isIndirect = hasServicesInFront(events, options.hasOwnRequests === true);
+  const probes = probesOf(lines, probing, events, period, isIndirect ? [] : rebootsIn(events));
   const faultPhaseEnd =
     options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
   const periods = {
@@ -122,9 +123,16 @@ export function checkRecovery(
     });
   });
   const firstAt = faults[0]?.at;
+  const acks = probing.filter(({ end }) => end.kind === "ok").length;
   const writes = record.writes ?? checkWrites(operations);
   return {
-    check: summarize({ recovery, probes, forgotten: forgottenAfter(faults, writes), options }),
+    check: summarize({
+      recovery,
+      probes,
+      acks,
+      forgotten: forgottenAfter(faults, writes),
+      options,
+    }),
     recovery,
     availability: availabilityOf(probes, firstAt, faultPhaseEnd, options),
     availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
@@ -141,69 +149,11 @@ function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summ
   );
 }
 
-/** What one probe saw in the window of one fault. */
-interface Probed {
-  readonly gaps: readonly Gap[];
-  /** This fault's part of the gap that no acknowledgement ended. */
-  readonly open: Gap | null;
-  readonly window: FaultWindow;
-  readonly waits: readonly Gap[];
-  readonly openWaitUs: number;
-  /** The open gap is one of the pauses between the bursts of a slow service. */
-  readonly isInPace: boolean;
-  readonly keepsFailing: boolean;
-  readonly baselineLongest: number;
-  readonly baselineWait: number;
-  readonly sent: During<Operation>;
-}
-
 interface Observed extends Probed {
   readonly period: number;
   readonly lags: During<Lag>;
   readonly events: During<RunEvent>;
   readonly redundancy: RedundancyFigures;
-}
-
-function observerOf(
-  probe: SiteProbe,
-  firstFault: Micros,
-  { convergedAt, areSeparate }: RecoveryOptions,
-): (at: Micros, next: Micros) => Probed {
-  const { waits, baselineLongest } = probe;
-  const { closed, open, nextAck, keepsFailing } = gapsOf(probe, firstFault, convergedAt);
-  const gapsDuring = byTime(
-    closed,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
-  const waitsDuring = byTime(
-    waits.spans,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
-  const sent = byTime(probe.sent, ({ invokedAt }) => invokedAt);
-  const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
-  return (at, next) => {
-    const gaps = gapsDuring(at, next);
-    const spans = waitsDuring(Math.min(at, open.to), next);
-    const pace = paceAt(gaps, at, Math.min(next, open.to));
-    const shared = windowOf(at, next, noise + pace, open.to);
-    const window = areSeparate && Number.isFinite(next) ? { ...shared, before: at } : shared;
-    // The reply after the measurement shows whether the service kept its pace.
-    const isInPace = nextAck - open.from <= noise + pace && pace > noise;
-    return {
-      gaps: gapsIn(gaps, window),
-      open: gapsIn([open], window)[0] ?? null,
-      waits: gapsIn(spans, window),
-      openWaitUs: openWait({ ...waits, spans }, window, isInPace ? noise + pace : noise, isInPace),
-      isInPace,
-      keepsFailing,
-      window,
-      baselineLongest,
-      baselineWait: waits.baselineLongest,
-      sent,
-    };
-  };
 }
 
 function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
@@ -220,12 +170,18 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const paced = gaps.map(({ from, to }) => ({ from, to, pauseUs: observed.period }));
   const downtime = downtimeOf(tallyOf(paced), observed.waits, observed.baselineWait);
   const isOpenLongest = open !== null && downtime?.gap === paced.at(-1);
-  if (downtime === null || (isOpenLongest && (isDown || observed.gaps.length === 0))) {
-    const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
-    return { ...named, ...unknown, stages: NO_STAGES, ...redundancy, otherGaps: [] };
-  }
+  const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
+  const unmeasured = { ...named, ...unknown, stages: NO_STAGES, ...redundancy, otherGaps: [] };
+  if (downtime === null || (isOpenLongest && (isDown || observed.gaps.length === 0)))
+    return unmeasured;
   const longest = downtime.span;
   const measuredMs = lengthOf(longest) / 1_000;
+  const from = Math.min(longest.from, fault.at);
+  const stages = stagesOf(longest, fault, observed.events(from, longest.to));
+  const brokenRule =
+    ruleBrokenIn({ from, to: Math.max(longest.to, window.next) }, observed) ??
+    ruleBrokenByStages(stages, measuredMs);
+  if (brokenRule !== null) return { ...unmeasured, brokenRule };
   const lagMs = worstLag(longest, observed.lags) / 1_000;
   const spacingMs = Math.max(observed.period, spacingIn(longest, observed.sent)) / 1_000;
   const resolutionMs = Math.max(spacingMs, lagMs);
@@ -238,13 +194,23 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     measuredMs,
     resolutionMs,
     ...silence,
-    stages: stagesOf(longest, fault, observed.events(Math.min(longest.from, fault.at), longest.to)),
+    stages,
     ...redundancy,
     otherGaps: observed.gaps
       .filter((gap) => gap.to <= longest.from || gap.from >= longest.to)
       .filter((gap) => lengthOf(gap) > GAP_FACTOR * observed.baselineLongest)
       .map((gap) => ({ atMs: gap.from / 1_000, gapMs: lengthOf(gap) / 1_000 })),
   };
+}
+
+function ruleBrokenIn(period: Gap, { duringBoots, linkDelayUs, lags }: Observed): string | null {
+  for (const { at, boot } of duringBoots) {
+    if (at < period.from || at > period.to) continue;
+    const lagUs = worstLag({ from: boot.silentFrom, to: at }, lags);
+    const rule = ruleBrokenByReply(at, boot, linkDelayUs + lagUs);
+    if (rule !== null) return rule;
+  }
+  return null;
 }
 
 function availabilityOf(
@@ -284,18 +250,21 @@ function forgottenAfter(
 function summarize(found: {
   readonly recovery: readonly Recovery[];
   readonly probes: readonly SiteProbe[];
+  readonly acks: number;
   readonly forgotten: number;
   readonly options: RecoveryOptions;
 }): CheckResult {
   const name = "recovery";
   const { recovery, probes, forgotten } = found;
-  const acks = probes.reduce((sum, probe) => sum + probe.acks.length, 0);
+  const { acks } = found;
   if (acks === 0) return { name, verdict: "unknown", why: "no probe was acknowledged" };
   if (recovery.length === 0) return { name, verdict: "unknown", why: "no fault was injected" };
   const noun = probes[0]?.sent[0]?.f === "write" ? "acknowledged probe writes" : "requests served";
   const why = `${acks} ${noun}: ${describeAll(recovery)}`;
-  if (found.options.isServiceRequired === false) return { name, verdict: "pass", why };
-  const isServed = recovery.every(({ measuredMs }) => measuredMs !== null);
+  const isWithheld = recovery.some(({ brokenRule }) => brokenRule !== undefined);
+  if (found.options.isServiceRequired === false)
+    return { name, verdict: isWithheld ? "unknown" : "pass", why };
+  const isServed = recovery.every((entry) => entry.measuredMs !== null || "brokenRule" in entry);
   const isSilent = recovery.some(({ silentMs }) => silentMs !== undefined);
   if (!isServed) return { name, verdict: "fail", why };
   // A service that acknowledges writes and keeps none of them has not recovered.
@@ -303,7 +272,7 @@ function summarize(found: {
     const loss = `all ${forgotten} writes acknowledged after the last fault were lost`;
     return { name, verdict: "fail", concern: "data", why: `${why}; ${loss}` };
   }
-  return { name, verdict: isSilent ? "unknown" : "pass", why };
+  return { name, verdict: isSilent || isWithheld ? "unknown" : "pass", why };
 }
 
 const DESCRIBED_MAX = 4;
@@ -325,6 +294,8 @@ function describe(entry: Recovery): string {
     silentMs === undefined
       ? ""
       : `, probe writes failed or hung for the last ${silentMs.toFixed(1)} ms`;
+  if (entry.brokenRule !== undefined)
+    return `${what}: the downtime is withheld, by a fault of Faultline (${entry.brokenRule})${silence}`;
   if (entry.measuredMs === null) return `${what}: the service did not recover${silence}`;
   const figure = `${entry.measuredMs.toFixed(1)} ± ${(entry.resolutionMs ?? 0).toFixed(1)} ms`;
   if (silentMs !== undefined) {

@@ -1,11 +1,20 @@
-/** Sorts the probe's operations by site, and finds the gaps between their acknowledgements. */
+/** Sorts the probe's operations by site, and finds the gaps and waits that follow each fault. */
 import { eventsNamed } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { type Operation, phaseStart } from "../operations.ts";
-import type { Gap } from "./gaps.ts";
+import type { Boot } from "./boots.ts";
+import {
+  byTime,
+  type During,
+  type FaultWindow,
+  type Gap,
+  gapsIn,
+  paceAt,
+  windowOf,
+} from "./gaps.ts";
 import type { LatencyRecord } from "./latency.ts";
 import { outside, type Pause, pausesIn, pausesOf, withoutHeld } from "./pauses.ts";
-import { givenUpAt, timedWritesOf, type Waits, waitsOf } from "./probe-waits.ts";
+import { givenUpAt, openWait, timedWritesOf, type Waits, waitsOf } from "./probe-waits.ts";
 
 /** A gap counts as an outage above this multiple of the longest baseline gap. */
 export const GAP_FACTOR = 5;
@@ -14,20 +23,26 @@ export const GAP_FACTOR = 5;
 export interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
   /** Null where there is only one. */
   readonly site: string | null;
-  /** Ascending. */
+  /** Ascending, without late replies. */
   readonly acks: readonly Micros[];
+  /** The acknowledgements that arrived while the guest booted. */
+  readonly duringBoots: readonly { readonly at: Micros; readonly boot: Boot }[];
   readonly waits: Waits;
   readonly pauses: readonly Pause[];
   /** The longest baseline gap between acknowledgements; at least the probe period. */
   readonly baselineLongest: Micros;
 }
 
-/** At least one, in the order of their sites. */
+/**
+ * At least one, in the order of their sites.
+ * @param boots those in which nothing else could answer the probe
+ */
 export function probesOf(
   lines: readonly HistoryLine[],
   probing: readonly Operation[],
   events: readonly RunEvent[],
   period: Micros,
+  boots: readonly Boot[],
 ): readonly SiteProbe[] {
   const sites = [...new Set(probing.map(({ site }) => site))];
   sites.sort((left, right) => ((left ?? "") < (right ?? "") ? -1 : 1));
@@ -41,9 +56,34 @@ export function probesOf(
     const baselineLongest = Math.max(longestBaselineGap(acks, lines), period);
     const pauses = pausesOf(pausesIn(events), all, changes, GAP_FACTOR * baselineLongest);
     const sent = pauses.length === 0 ? all : withoutHeld(all, record.givenUp, pauses);
-    const waits = waitsOf(timedWritesOf(sent, record.givenUp), record.baseline);
-    return { site, sent, givenUp: record.givenUp, acks, waits, pauses, baselineLongest };
+    const waits = waitsOf(timedWritesOf(sent, record.givenUp), record.baseline, period);
+    const replies = againstBoots(all, acks, boots, waits.usualUs + waits.baselineLongest);
+    return { site, sent, givenUp: record.givenUp, ...replies, waits, pauses, baselineLongest };
   });
+}
+
+/**
+ * An overdue reply to a write from before a boot shows no service in that boot: it waited behind a
+ * cut link, or in a frozen host. That changes if newer writes are answered too, as in a split brain.
+ */
+function againstBoots(
+  sent: readonly Operation[],
+  acks: readonly Micros[],
+  boots: readonly Boot[],
+  slowestUs: Micros,
+): Pick<SiteProbe, "acks" | "duringBoots"> {
+  const served = sent.flatMap(({ invokedAt, end }) =>
+    end.kind === "ok" ? { invokedAt, at: end.at } : [],
+  );
+  const during = byTime(served, ({ at }) => at);
+  const late = new Set<Micros>();
+  const duringBoots = boots.flatMap((boot) => {
+    const replies = during(boot.from, boot.to);
+    if (replies.every(({ invokedAt }) => invokedAt < boot.from))
+      for (const { invokedAt, at } of replies) if (at - invokedAt > slowestUs) late.add(at);
+    return replies.map(({ at }) => ({ at, boot }));
+  });
+  return { acks: acks.filter((at) => !late.has(at)), duringBoots };
 }
 
 /**
@@ -52,7 +92,7 @@ export function probesOf(
  * the first acknowledgement after it. `keepsFailing` shows an outage by its failed writes, since
  * the long baseline gaps of a cold service would excuse its length.
  */
-export function gapsOf(
+function gapsOf(
   { sent, givenUp, acks, pauses }: SiteProbe,
   firstFault: Micros,
   convergedAt: Micros | null,
@@ -80,6 +120,71 @@ export function gapsOf(
     closed: pieces.slice(0, -1),
     open: pieces.at(-1) ?? open,
     nextAck: acks[inside.length] ?? Number.POSITIVE_INFINITY,
+  };
+}
+
+/** What one probe saw in the window of one fault. */
+export interface Probed {
+  readonly gaps: readonly Gap[];
+  /** This fault's part of the gap that no acknowledgement ended. */
+  readonly open: Gap | null;
+  readonly window: FaultWindow;
+  readonly waits: readonly Gap[];
+  readonly openWaitUs: number;
+  /** The open gap is one of the pauses between the bursts of a slow service. */
+  readonly isInPace: boolean;
+  readonly keepsFailing: boolean;
+  readonly baselineLongest: number;
+  readonly baselineWait: number;
+  readonly sent: During<Operation>;
+  readonly duringBoots: SiteProbe["duringBoots"];
+  readonly linkDelayUs: Micros;
+}
+
+export function observerOf(
+  probe: SiteProbe,
+  firstFault: Micros,
+  {
+    convergedAt,
+    areSeparate,
+  }: { readonly convergedAt: Micros | null; readonly areSeparate?: boolean },
+): (at: Micros, next: Micros) => Probed {
+  const { waits, baselineLongest } = probe;
+  const { closed, open, nextAck, keepsFailing } = gapsOf(probe, firstFault, convergedAt);
+  const gapsDuring = byTime(
+    closed,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
+  const waitsDuring = byTime(
+    waits.spans,
+    ({ from }) => from,
+    ({ to }) => to,
+  );
+  const sent = byTime(probe.sent, ({ invokedAt }) => invokedAt);
+  const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
+  return (at, next) => {
+    const gaps = gapsDuring(at, next);
+    const spans = waitsDuring(Math.min(at, open.to), next);
+    const pace = paceAt(gaps, at, Math.min(next, open.to));
+    const shared = windowOf(at, next, noise + pace, open.to);
+    const window = areSeparate && Number.isFinite(next) ? { ...shared, before: at } : shared;
+    // The reply after the measurement shows whether the service kept its pace.
+    const isInPace = nextAck - open.from <= noise + pace && pace > noise;
+    return {
+      gaps: gapsIn(gaps, window),
+      open: gapsIn([open], window)[0] ?? null,
+      waits: gapsIn(spans, window),
+      openWaitUs: openWait({ ...waits, spans }, window, isInPace ? noise + pace : noise, isInPace),
+      isInPace,
+      keepsFailing,
+      window,
+      baselineLongest,
+      baselineWait: waits.baselineLongest,
+      sent,
+      duringBoots: probe.duringBoots,
+      linkDelayUs: waits.fastestUs,
+    };
   };
 }
 

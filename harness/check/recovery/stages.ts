@@ -57,29 +57,30 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
       (event) => event.what === "token" && event.state === "granted" && event.host === survivor,
     );
   const right = grant?.at ?? null;
-  const suspected = own.find(
-    (event) => isSuspicion(event) && (right === null || event.at <= right),
-  );
   const announced = own.find(
     (event) => isAnnouncement(event) && (right === null || event.at >= right),
   );
-  const boundaries = clampBoundaries([suspected?.at ?? null, right, announced?.at ?? null], gap);
+  const suspected = own.find(
+    (event) => isSuspicion(event) && event.at <= (right ?? announced?.at ?? gap.to),
+  );
+  const boundaries = withinGap([suspected?.at ?? null, right, announced?.at ?? null], gap);
   const [detected, decided, started] = boundaries;
   return {
     detectMs: span(gap.from, detected),
     arbitrateMs: span(detected, decided),
     startMs: span(decided, started),
-    ...bootStagesOf(own, decided, started),
+    ...bootStagesOf(own, detected ?? gap.from, decided, started),
     serveMs: span(started, gap.to),
   };
 }
 
 /**
  * The parts of the start of a native guest: an ordinary program or VM image on the mirrored disk.
- * Empty for a WebAssembly guest.
+ * Empty for a WebAssembly guest, and for a boot that was under way before its stage.
  */
 function bootStagesOf(
   own: readonly RunEvent[],
+  notBefore: Micros,
   decided: Micros | null,
   started: Micros | null,
 ): Partial<Stages> {
@@ -90,6 +91,9 @@ function bootStagesOf(
   if (mounted === undefined) return {};
   const booting = last((event) => event.what === "vm" && event.state === "booting");
   const loaded = last((event) => event.what === "vm" && event.state === "ready");
+  const from = decided ?? booting ?? loaded ?? mounted;
+  // A takeover from memory is `ready` again, long after the mount.
+  if (from < notBefore || (loaded ?? mounted) < from || mounted < (loaded ?? mounted)) return {};
   return {
     loadMs: span(decided ?? booting, loaded),
     [booted === undefined ? "mountMs" : "osBootMs"]: span(loaded, mounted),
@@ -116,18 +120,39 @@ function isSuspicion(event: RunEvent): boolean {
 type Boundaries = readonly [Micros | null, Micros | null, Micros | null];
 
 /**
- * Acknowledgements in flight can arrive after the first suspicion, so a boundary before the gap
- * moves to its start if the next one is inside. Otherwise it belongs to another incident.
+ * The old host, or a service in front, can still reply after the survivor's first steps. A stage
+ * that ended before that reply took none of the downtime; boots.ts checks whether the reply was
+ * possible. If the next stage had ended too, the boundary belongs to another incident.
  */
-function clampBoundaries([first, second, third]: Boundaries, gap: Gap): Boundaries {
+function withinGap([first, second, third]: Boundaries, gap: Gap): Boundaries {
   const last = third !== null && third >= gap.from ? third : null;
-  const middle = clampBoundary(second, last, gap);
-  return [clampBoundary(first, middle, gap), middle, last];
+  const middle = boundaryIn(second, last, gap);
+  return [boundaryIn(first, middle, gap), middle, last];
 }
 
-function clampBoundary(boundary: Micros | null, next: Micros | null, gap: Gap): Micros | null {
+function boundaryIn(boundary: Micros | null, next: Micros | null, gap: Gap): Micros | null {
   if (boundary === null || boundary >= gap.from) return boundary;
   return next === null ? null : gap.from;
+}
+
+/** Times are whole microseconds, so a smaller difference is a floating-point error. */
+const ROUNDING_MS = 0.001;
+
+/** The rule that the stages of a downtime break, if any. */
+export function ruleBrokenByStages(stages: Stages, downtimeMs: number): string | null {
+  const negative = Object.entries<number | null>({ ...stages }).find(([, ms]) => Number(ms) < 0);
+  if (negative !== undefined) return `no stage is negative, but ${negative[0]} was`;
+  const { detectMs, arbitrateMs, startMs, serveMs, loadMs, recoverMs } = stages;
+  const boot =
+    recoverMs === undefined ? [startMs] : [loadMs, stages.mountMs ?? stages.osBootMs, recoverMs];
+  const addsUp = (parts: readonly (number | null | undefined)[]): boolean => {
+    const restMs = parts.reduce<number>((rest, ms) => rest - (ms ?? 0), downtimeMs);
+    const isComplete = parts.every((ms) => typeof ms === "number");
+    return restMs > -ROUNDING_MS && (restMs < ROUNDING_MS || !isComplete);
+  };
+  const others = [detectMs, arbitrateMs, serveMs];
+  if (addsUp([...others, startMs]) && addsUp([...others, ...boot])) return null;
+  return "the stages add up to the downtime, but these did not";
 }
 
 function span(from: Micros | null | undefined, to: Micros | null | undefined): number | null {

@@ -1,5 +1,6 @@
 /** Random applications: cold or warm, with any number of outages. Times are in milliseconds. */
 import fc from "fast-check";
+import { longestGap, type Write } from "./figures.ts";
 
 export const FAULT_AT_MS = 20_000;
 export const TIMEOUT_MS = 30_000;
@@ -25,9 +26,11 @@ export const APPLICATIONS = fc.record({
 
 export type Application = typeof APPLICATIONS extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** One that does not recover refuses all writes in its last 3 s. */
-export function endOf({ outages, hangMs }: Application): number {
-  return outages.reduce((at, { downMs, upMs }) => at + downMs + upMs, FAULT_AT_MS + hangMs + 3_000);
+/** By then every write has ended. One that does not recover refuses all writes in its last 3 s. */
+export function endOf({ outages, hangMs, recovers }: Application): number {
+  const timeoutMs = recovers && outages.some(({ how }) => how === "drops") ? TIMEOUT_MS : 0;
+  const afterMs = hangMs + timeoutMs + 3_000;
+  return outages.reduce((at, { downMs, upMs }) => at + downMs + upMs, FAULT_AT_MS + afterMs);
 }
 
 export function replyTo(
@@ -49,4 +52,29 @@ export function replyTo(
     from += downMs + upMs;
   }
   return { type: recovers || at < from + hangMs ? "ok" : "fail", at };
+}
+
+/**
+ * The true downtime until `untilMs`: the longest gap, the hang, or an outage that queues or drops
+ * writes. The latter lasts until the last of them times out, and timeouts that overlap are one wait.
+ */
+export function downtimeMsOf(
+  application: Application,
+  writes: readonly Write[],
+  untilMs: number,
+): number {
+  const waits = [application.hangMs];
+  let outageAt = FAULT_AT_MS;
+  let waitingSince = outageAt;
+  let waitingUntil = 0;
+  for (const { how, downMs, upMs } of application.outages) {
+    if (how === "queues") waits.push(downMs);
+    if (how === "drops") {
+      if (outageAt > waitingUntil) waitingSince = outageAt;
+      waitingUntil = Math.min(outageAt + downMs + TIMEOUT_MS, untilMs);
+      waits.push(waitingUntil - waitingSince);
+    }
+    outageAt += downMs + upMs;
+  }
+  return Math.max(longestGap(writes, 1_000 * FAULT_AT_MS, 1_000 * untilMs) / 1_000, ...waits);
 }

@@ -58,6 +58,8 @@ export interface TrackerOptions {
   readonly wallTimeOf: (at: Micros) => string;
   /** Undefined for an outage without a takeover. */
   readonly stagesOf?: (outage: Gap) => Stages | undefined;
+  /** The rule that an outage breaks, if any. */
+  readonly ruleBrokenBy?: (outage: Gap, stages: Stages | undefined) => string | null;
 }
 
 /** A cause is noticed after its effects, a paused container only after a second. */
@@ -76,6 +78,7 @@ interface Open {
   isUnprotected: boolean;
   isUnchecked: boolean;
   takeover: { readonly outage: Gap; readonly stages: Stages | undefined } | null;
+  brokenRule: string | null;
   curve: CurvePoint[];
   troubledAt: Micros;
   readonly losses: LossTally;
@@ -219,7 +222,7 @@ export class IncidentTracker {
   current(): StoredIncident | null {
     if (this.#open === null) return null;
     const { from, startedAt, symptom, causes, writes, curve, losses } = this.#open;
-    const { isUnprotected, isUnchecked, takeover } = this.#open;
+    const { isUnprotected, isUnchecked, takeover, brokenRule } = this.#open;
     const { vm, site } = this.#options;
     const pings = figuresOf(this.#pings.downtimes(from, this.#observedAt), this.#options);
     const gaps =
@@ -233,10 +236,10 @@ export class IncidentTracker {
       causes: causes.length === 0 ? [symptom] : causes.map(({ label }) => label),
       state: "open",
       isPartial: from < this.#unwatchedUntil,
-      ...gaps,
+      ...(brokenRule === null ? gaps : { ...figuresOf([], this.#options), brokenRule }),
       ...(site !== undefined && { site }),
       ...(isUnchecked && { isUnchecked }),
-      ...(takeover?.stages && { stages: takeover.stages }),
+      ...(brokenRule === null && takeover?.stages && { stages: takeover.stages }),
       peakBlocks:
         curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
       ...(isUnprotected ? { isUnprotected, redundantMs: null } : losses.figures()),
@@ -250,8 +253,16 @@ export class IncidentTracker {
     const tallies = (open.writes ?? this.#pings).downtimes(open.from, now);
     const outage = headlineOf(tallies, this.#options.site)?.longest;
     if (outage === undefined || !hasMissedReply(outage) || outage.to >= now) open.takeover = null;
-    else if (outage.to !== open.takeover?.outage.to || now - outage.to < SILENT_US)
+    else if (outage.to !== open.takeover?.outage.to || now - outage.to < SILENT_US) {
       open.takeover = { outage, stages: this.#options.stagesOf?.(outage) };
+      this.#checkRules(open);
+    }
+  }
+
+  #checkRules(open: Open): void {
+    if (open.takeover === null || open.isUnchecked) return;
+    const { outage, stages } = open.takeover;
+    open.brokenRule = this.#options.ruleBrokenBy?.(outage, stages) ?? null;
   }
 
   #begin(causes: readonly Cause[], exposedAt: Micros | null): Open {
@@ -274,6 +285,7 @@ export class IncidentTracker {
       isUnprotected: false,
       isUnchecked: false,
       takeover: null,
+      brokenRule: null,
       curve: [
         ...before.map((point) => heldUntil(point, from)),
         ...this.#points.filter(({ at }) => at > from),
@@ -284,6 +296,8 @@ export class IncidentTracker {
   }
 
   #close(): StoredIncident | null {
+    // The boot can have ended long after the longest gap.
+    if (this.#open !== null) this.#checkRules(this.#open);
     const incident = this.current();
     if (this.#open !== null) this.writeLog.endIncident(this.#open.troubledAt);
     this.#open = null;

@@ -7,14 +7,13 @@ import { connect } from "node:net";
 import { STATE } from "../../../../harness/bed/compose/layout.ts";
 import { pause } from "../../../../harness/bed/process/deadline.ts";
 import { RedundancyReports } from "../../../../harness/check/recovery/redundancy-reports.ts";
-import { stagesOf } from "../../../../harness/check/recovery/stages.ts";
 import { usesContainers } from "../../../../harness/record/beds.ts";
 import { concerns } from "../../../../harness/record/by-vm.ts";
 import type { CurvePoint } from "../../../../harness/record/divergence.ts";
 import { isReplicating } from "../../../../harness/record/dr.ts";
 import { eventFold, eventsAfter } from "../../../../harness/record/event-fold.ts";
 import type { Incident, StoredIncident } from "../../../../harness/record/incidents.ts";
-import type { Micros, RunEvent, Stages } from "../../../../harness/record/types.ts";
+import type { Micros, RunEvent } from "../../../../harness/record/types.ts";
 import type { GuestPing } from "../../../../harness/rig/client.ts";
 import type { RealRig } from "../../../../harness/rig/rig.ts";
 import { CHART_SECONDS } from "../../../../reports/console/view.ts";
@@ -23,10 +22,10 @@ import { hasClientNetwork } from "../availability.ts";
 import type { ApplicationStatus, ClusterStatus, VmStatus } from "../control/control.ts";
 import { causesOf, frozenIn, reportFreezes, reportUnreachable } from "./causes.ts";
 import { DiskStalls } from "./disk-stalls.ts";
-import { type Gap, SILENT_US } from "./gaps.ts";
 import { EMULATED_WRITE_PACE, paceOf, WRITE_PACE } from "./pace.ts";
 import { PingProbe } from "./ping-probe.ts";
 import { IncidentStore } from "./store.ts";
+import { ruleBrokenBy, takeoverIn } from "./takeover.ts";
 import { type Cause, IncidentTracker, type TrackerOptions } from "./tracker.ts";
 import { WriteProbe } from "./write-probe.ts";
 
@@ -191,7 +190,9 @@ export class IncidentWatch {
       vm,
       site: this.#options.application?.site,
       wallTimeOf,
-      stagesOf: (outage) => takeoverIn(outage, vm, rig),
+      stagesOf: (outage) => takeoverIn(outage, eventsOf(vm, rig)),
+      ruleBrokenBy: (outage, stages) =>
+        ruleBrokenBy(outage, stages, eventsOf(vm, rig), this.#options.application !== undefined),
       now: rig.now(),
     });
     this.#trackers.set(vm, tracker);
@@ -352,12 +353,8 @@ export class IncidentWatch {
   }
 }
 
-/** Splits an outage as a run does. A reply in transit may arrive after the first suspicion. */
-function takeoverIn(outage: Gap, vm: string, rig: RealRig): Stages | undefined {
-  const events = rig.events().filter((event) => concerns(event, vm));
-  const failure = { fault: "", target: "", at: outage.from - SILENT_US };
-  const stages = stagesOf(outage, failure, events);
-  return Object.values(stages).some((ms) => ms !== null) ? stages : undefined;
+function eventsOf(vm: string, rig: RealRig): readonly RunEvent[] {
+  return rig.events().filter((event) => concerns(event, vm));
 }
 
 /** Whether the VM has all the protection that the operator has set up. */

@@ -17,6 +17,8 @@ import type { Ending } from "../../../../harness/rig/connection.ts";
 
 /** The baseline of an incident is at least this long, unless another incident was open then. */
 const BASELINE_US = 10_000_000;
+/** A latency floor reads the nearest answered write, and the writes around that one. */
+const REACH_US = 2 * AROUND;
 
 interface Write {
   sentAt: Micros;
@@ -26,7 +28,7 @@ interface Write {
 export class WriteLog {
   /** In the order in which they were sent. */
   #writes: Write[] = [];
-  #baseline = { usualUs: 0, baselineLongest: 0 };
+  #baseline = { usualUs: 0, warmBelowUs: 0, until: 0, baselineLongest: 0 };
   /** The first acknowledgement. Earlier writes waited for the application to start. */
   #startedAt: Micros = Infinity;
   #healthySince: Micros = -Infinity;
@@ -89,7 +91,7 @@ export class WriteLog {
 
   /** Those of the open incident. A hung write has waited until `now`. */
   waits(now: Micros, sentBefore: Micros = Infinity): readonly Wait[] {
-    const recent = waitOfEach(this.#timed(now), this.#baseline.usualUs).filter(
+    const recent = waitOfEach(this.#timed(now), this.#baseline).filter(
       ({ sentAt }) => sentAt >= this.#settledUntil && sentAt < sentBefore,
     );
     return spansOf([...this.#settled, ...recent]).filter(({ to }) => to > this.#incidentFrom);
@@ -106,12 +108,12 @@ export class WriteLog {
   /** A wait is final once the writes around it have ended. Each ends by its timeout. */
   #settle(now: Micros): void {
     const oldest = this.#writes.find(({ end }) => end === null || end.at > now - BASELINE_US);
-    const until = (oldest?.sentAt ?? now) - AROUND;
+    const until = (oldest?.sentAt ?? now) - REACH_US;
     if (until < this.#settledUntil + AROUND) return;
     const waits = this.waits(now, until);
     const longest = longestOf(waits);
     this.#settled = waits.filter((wait) => wait === longest || wait === waits.at(-1));
     this.#settledUntil = until;
-    this.#writes = this.#writes.filter(({ sentAt }) => sentAt >= until - AROUND);
+    this.#writes = this.#writes.filter(({ sentAt }) => sentAt >= until - REACH_US);
   }
 }

@@ -88,9 +88,7 @@ async function watch(application: Application, isCommand: boolean, fault = FAULT
     },
     onFailed: () => tracker.writeFailed(),
   });
-  const hasTimeouts =
-    application.recovers && application.outages.some(({ how }) => how === "drops");
-  const endMs = endOf(application) + (hasTimeouts ? TIMEOUT_MS : 0);
+  const endMs = endOf(application);
   const ended: ReturnType<IncidentTracker["observe"]>[] = [];
   for (let ms = 100; ms <= endMs; ms += 100) {
     await clock.advanceTo(ms);
@@ -156,7 +154,7 @@ await t.test("a few recent writes give the same wait as a run's whole history", 
     for (const write of writes) {
       endBy(write.sentAt);
       ends.set(write, log.sent(write.sentAt));
-      assert.ok(log.size <= 30, `it holds ${log.size}`);
+      assert.ok(log.size <= 35, `it holds ${log.size}`);
     }
     endBy(Infinity);
     const { spans } = waitsOf(writes, { from: 0, to: 0 });

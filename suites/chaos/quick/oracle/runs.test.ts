@@ -7,13 +7,15 @@ import { checkWrites } from "../../../../harness/check/durability/read-back.ts";
 import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
-import { APPLICATIONS, endOf, FAULT_AT_MS, replyTo } from "../../../support/oracle/applications.ts";
 import {
-  downtime,
-  longestGap,
-  lostWrites,
-  timeToRedundancy,
-} from "../../../support/oracle/figures.ts";
+  APPLICATIONS,
+  type Application,
+  downtimeMsOf,
+  endOf,
+  FAULT_AT_MS,
+  replyTo,
+} from "../../../support/oracle/applications.ts";
+import { lostWrites, timeToRedundancy } from "../../../support/oracle/figures.ts";
 import { requestsIn } from "../../../support/oracle/stored-run.ts";
 import { sized } from "../../../support/size.ts";
 
@@ -41,36 +43,51 @@ function write(op: number, at: number, key = `k${op}`): HistoryLine {
   return { type: "invoke", at, op, process: op, f: "write", key, value: `v${op}`, role: "probe" };
 }
 
+/** Throws unless the figures are those of the application's outages. `edit` plants a mistake. */
+function assertDowntime(application: Application, edit = (ms: number) => ms): void {
+  const untilMs = endOf(application);
+  const lines: HistoryLine[] = [
+    { type: "phase", at: 0, phase: "calm" },
+    { type: "phase", at: FAULT_AT, phase: "fault" },
+  ];
+  for (let at = 0; at < 1_000 * untilMs + PERIOD_US; at += PERIOD_US) {
+    const reply = replyTo(at / 1_000, application);
+    lines.push(write(at, at), end(at, 1_000 * reply.at, reply.type));
+  }
+  const { check, recovery } = checkRecovery(
+    { lines, operations: operationsOf(lines), events: [hangAt(FAULT_AT)] },
+    { convergedAt: 1_000 * untilMs, probePeriodUs: PERIOD_US },
+  );
+  const { interruptionMs, silentMs } = recovery[0] ?? {};
+  const requests = requestsIn(lines);
+  assert.equal(check.verdict === "pass", application.recovers, check.why);
+  if (application.recovers) {
+    assertNear(edit(Number(interruptionMs)), downtimeMsOf(application, requests, untilMs));
+    return;
+  }
+  assert.equal(interruptionMs, null);
+  const lastAck = Math.max(...requests.map(({ type, endedAt }) => (type === "ok" ? endedAt : 0)));
+  assert.ok(edit(Number(silentMs)) >= untilMs - lastAck / 1_000, `silent for ${silentMs} ms`);
+}
+
+/** The probe sees the start and the end of an outage each within one period. */
+function assertNear(ms: number, trueMs: number): void {
+  assert.ok(Math.abs(ms - trueMs) <= (2 * PERIOD_US) / 1_000, `${ms} ms, not ${trueMs} ms`);
+}
+
 await t.test("downtime, with cold starts, queues, several outages and no recovery", async (t) => {
-  const property = fc.property(APPLICATIONS, (application) => {
-    const until = 1_000 * endOf(application);
-    const lines: HistoryLine[] = [
-      { type: "phase", at: 0, phase: "calm" },
-      { type: "phase", at: FAULT_AT, phase: "fault" },
-    ];
-    for (let at = 0; at < until + PERIOD_US; at += PERIOD_US) {
-      const reply = replyTo(at / 1_000, application);
-      lines.push(write(at, at), end(at, 1_000 * reply.at, reply.type));
-    }
-    const { check, recovery } = checkRecovery(
-      { lines, operations: operationsOf(lines), events: [hangAt(FAULT_AT)] },
-      { convergedAt: until, probePeriodUs: PERIOD_US },
-    );
-    const [withWaits, most] = downtime(requestsIn(lines), {
-      from: FAULT_AT,
-      until,
-      periodUs: PERIOD_US,
-    });
-    const ms = Math.max(recovery[0]?.measuredMs ?? 0, recovery[0]?.silentMs ?? 0);
-    // A run without a recovery has no downtime, and leaves out a wait that had ended.
-    const hasDowntime = recovery[0]?.measuredMs !== null;
-    const least = hasDowntime ? withWaits : longestGap(requestsIn(lines), FAULT_AT, until);
-    assert.ok(ms >= least / 1_000 && ms <= most / 1_000, `${ms} ms, not ${least}..${most} µs`);
-    if (!application.recovers) assert.notEqual(check.verdict, "pass");
-    else if (application.outages.every(({ how }) => how !== "drops"))
-      assert.equal(check.verdict, "pass");
-  });
+  const property = fc.property(APPLICATIONS, (application) => assertDowntime(application));
   t.doesNotThrow(() => fc.assert(property, DRAWS));
+});
+
+await t.test("a hang counts in full after a cold start, and a wrong figure fails", async (t) => {
+  const outages = [{ how: "refuses" as const, downMs: 3_000, upMs: 3_000 }];
+  const cold = { coldMs: 12_000, stallMs: 0, warmMs: 2, outages, hangMs: 25_000, recovers: true };
+  for (const application of [cold, { ...cold, coldMs: 2, stallMs: 4_000, hangMs: 6_000 }]) {
+    t.doesNotThrow(() => assertDowntime(application));
+    for (const errorMs of [-600, 600])
+      t.throws(() => assertDowntime(application, (ms) => ms + errorMs), /ms, not \d+ ms/);
+  }
 });
 
 await t.test("time to redundancy, however often it is lost", async (t) => {

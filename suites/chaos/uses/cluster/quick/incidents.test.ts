@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { IncidentStore } from "../../../../../chaos/uses/cluster/incidents/store.ts";
+import { ruleBrokenBy } from "../../../../../chaos/uses/cluster/incidents/takeover.ts";
 import {
   type Cause,
   IncidentTracker,
@@ -11,6 +12,7 @@ import {
 } from "../../../../../chaos/uses/cluster/incidents/tracker.ts";
 import type { StoredIncident } from "../../../../../harness/record/incidents.ts";
 import { readIncidents } from "../../../../../harness/record/incidents.ts";
+import type { RunEvent } from "../../../../../harness/record/types.ts";
 import { factText } from "../../../../../reports/model/fact.ts";
 import { incidentFacts } from "../../../../../reports/model/incidents.ts";
 
@@ -25,7 +27,7 @@ class Script {
   isUnchecked = false;
   #state = { isRedundant: true, changedAt: 0 };
 
-  constructor(options: Pick<TrackerOptions, "site" | "stagesOf"> = {}) {
+  constructor(options: Pick<TrackerOptions, "site" | "stagesOf" | "ruleBrokenBy"> = {}) {
     this.tracker = new IncidentTracker({
       ...options,
       vm: "vm1",
@@ -295,6 +297,30 @@ await t.test("the headline is the figure of the application's site", async (t) =
   };
   t.equal(headlineAt("a"), "no reply for: 5,420 ms at site a (± 20 ms; 420 ms at site b)");
   t.equal(headlineAt("b"), "no reply for: 420 ms at site b (± 20 ms; 5,420 ms at site a)");
+});
+
+await t.test("a gap that a dead host's reply cut short is withheld", async (t) => {
+  const boot = { source: "host b", what: "vm", boot: "second" } as const;
+  const events: readonly RunEvent[] = [
+    { at: 1, source: "host a", what: "vm", state: "announced", boot: "first" },
+    { at: 5_010_000, source: "harness", what: "exit", process: "a" },
+    { ...boot, at: 5_100_000, state: "booting" },
+    { ...boot, at: 10_000_000, state: "announced" },
+  ];
+  const rowsWith = (replies: string, repliedAtMs: number): readonly string[] => {
+    const script = new Script({
+      ruleBrokenBy: (outage, stages) => ruleBrokenBy(outage, stages, events, false),
+    });
+    script.cause("exit of a");
+    script.run(repliedAtMs, { replies: "", isRedundant: false });
+    script.run(20, { replies, isRedundant: false });
+    script.run(4_980 - repliedAtMs, { replies: "", isRedundant: false });
+    script.run(3_000);
+    return rowsOf(script.ended[0]);
+  };
+  t.match(rowsWith("", 1_000)[0], /^no reply for: 5,020 ms/);
+  for (const atMs of [1_000, 3_500])
+    t.match(rowsWith("ab", atMs)[0], /^no reply for: withheld \(an outage is no shorter than its/);
 });
 
 await t.test("with writes, the downtime ends at the first acknowledgement", async (t) => {
