@@ -70,14 +70,14 @@ function downtimes(views: readonly FailoverView[]): Html {
   const bars = views.map((view) => {
     const { number } = view;
     const ms = downtimeOf(view);
-    const title = `failover ${number}: ${ms === null ? "no measured recovery" : formatMs(ms)}`;
+    const title = `failover ${number}: ${ms === null ? "no measured downtime" : formatMs(ms)}`;
     return { number, ms: ms ?? longest, fill: ms === null ? "var(--red)" : "var(--blue)", title };
   });
   const drawing = chart("Downtime of each failover", (width) =>
     byFailover(views.length, width, Plot.rectY(bars, { ...BAR, y: "ms", fill: "fill" })),
   );
   const isEndless = views.some((view) => downtimeOf(view) === null);
-  const key = isEndless && legend([{ label: "no measured recovery", colour: "var(--red)" }]);
+  const key = isEndless && legend([{ label: "no measured downtime", colour: "var(--red)" }]);
   return html`<h3>Downtime of each failover (ms)</h3>${key}${drawing}`;
 }
 

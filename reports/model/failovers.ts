@@ -113,7 +113,7 @@ function spreadOf(views: readonly FailoverView[]): string {
   const range = `${formatMs(Math.min(...times))} to ${formatMs(max)}, median ${formatMs(p50)}`;
   return [
     ...(n === 0 ? [] : [`downtime ${n === 1 ? formatMs(max) : range}${p95Text}`]),
-    ...(n < views.length ? [`${whole(views.length - n)} without a measured recovery`] : []),
+    ...(n < views.length ? [`${whole(views.length - n)} without a measured downtime`] : []),
   ].join("; ");
 }
 
@@ -143,7 +143,7 @@ function worthOf(views: readonly Failover[], runs: Runs): Fact {
   );
   const hasOwnOperations = runs.some(({ failovers }) => failovers?.hasOwnOperations);
   const detail = [
-    `${100 * CONFIDENCE} % confidence, from ${counted(trials, "failover")} with interrupted writes`,
+    `${100 * CONFIDENCE} % confidence, from ${counted(trials, "failover")} whose interrupted writes were checked`,
     ...(skipsAtomicity ? ["half-done writes were not checked"] : []),
     ...(hasOwnOperations ? ["those are the probe's, and not the workload's operations"] : []),
   ].join("; ");

@@ -26,7 +26,7 @@ await t.test("a pass is worth its failovers, and not its writes", async (t) => {
     "failovers 20 (downtime 100 ms to 2,000 ms, median 1,000 ms, p95 1,900 ms); " +
       "interrupted 160 writes in 20 failovers (60 stored without a reply, 100 not stored); " +
       "worth a bug that shows in under 14 % of failovers could have been missed " +
-      "(95 % confidence, from 20 failovers with interrupted writes)",
+      "(95 % confidence, from 20 failovers whose interrupted writes were checked)",
   );
   t.match(failoverText([seriesOf(twenty({ absent: 1 }))]), "under 14 %");
   const twoRuns = [seriesOf(twenty({ whole: 1 })), seriesOf(twenty({ whole: 1 }))];
