@@ -8,7 +8,9 @@
  * without its peer. `gen` and `n`: the id and number of a generation, a period in which those
  * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
+
 import type { DivergenceSample } from "./divergence.ts";
+import type { BootPlan, MemberChange } from "./members.ts";
 import type { CallPeriod, OwnCalls } from "./own-calls.ts";
 
 export interface EventFields
@@ -158,29 +160,7 @@ interface HarnessEvents {
    * `status` is that of its exit. Each boot begins with `waiting`, and each start leaves the
    * member's health unknown. `left-down`: this boot will not start it.
    */
-  "guest-member": {
-    member: string;
-    state:
-      | "waiting"
-      | "recreated"
-      | "started"
-      | "listening"
-      | "healthy"
-      | "unhealthy"
-      | "restarting"
-      | "completed"
-      | "exited"
-      | "left-down";
-    status?: number;
-    /** With `waiting`, since 0.11.0. A member that turns out to be a job later is `completed`. */
-    hasCheck?: boolean;
-    isJob?: boolean;
-    /** With `waiting`: the requests go through it, or through a member that depends on it. */
-    isServing?: boolean;
-    /** With `left-down`: it has no policy that Docker would start, or its `dependency` failed. */
-    cause?: "restart-policy" | "dependency";
-    dependency?: string;
-  };
+  "guest-member": MemberChange;
   /** The run has waited for the members. `logs` has the last lines of those that are not up. */
   "members-awaited": {
     isOverdue: boolean;
@@ -190,6 +170,10 @@ interface HarnessEvents {
   "written-back": { isDone: boolean; fromAtUs?: number };
   /** A reboot lost or emptied so many files that were written under load. */
   "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
+  /** At each boot of a compose guest: what its takeovers do. */
+  "guest-boot": BootPlan;
+  /** Why a compose guest is about to end. node/native/boot-failures.ts lists the codes. */
+  "guest-failed": { code: string; member?: string; hint: string };
   /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
   "guest-data": { outside: readonly string[] };
   /** The files that an isolated program wrote outside the volume. */

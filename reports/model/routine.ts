@@ -8,6 +8,7 @@ const ROUTINE = [
   /, and the figures are those of its requests\.$/,
   /^Of the writes that were read back, [1-9][\d,]* had to survive a reboot\.$/,
   /^Only the workload's own data was checked\.$/,
+  /^Docker's health intervals would add /,
   /^TCP handshakes were not delayed\.$/,
   /^a request file reads only at the end$/,
   /^only a read that lists all writes can show duplicates$/,

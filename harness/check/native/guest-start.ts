@@ -20,5 +20,20 @@ export function checkGuestStart(events: readonly RunEvent[]): readonly CheckResu
   // Real hosts would have no such clash, so the downtime says nothing about them.
   if (failure.cause === "port-taken")
     return [{ name, verdict: "unknown", why: `${why}. ${SHARED_PORTS}` }];
-  return [{ name, verdict: "fail", why, concern: failure.cause === "timeout" ? "time" : "exits" }];
+  const remedy = remedyOf(events, failure);
+  const concern = failure.cause === "timeout" ? "time" : "exits";
+  return [
+    { name, verdict: "fail", why: remedy === undefined ? why : `${why}. ${remedy}`, concern },
+  ];
+}
+
+/** The hint that a compose guest's host gave for the boot that `end` ends. */
+export function remedyOf(
+  events: readonly RunEvent[],
+  end: Pick<RunEvent, "at" | "source">,
+): string | undefined {
+  const isEarlier = ({ at, source }: RunEvent): boolean => source === end.source && at <= end.at;
+  const mountedAt = eventsNamed(events, "guest-mounted").findLast(isEarlier)?.at ?? 0;
+  const failure = eventsNamed(events, "guest-failed").findLast(isEarlier);
+  return failure !== undefined && failure.at >= mountedAt ? failure.hint : undefined;
 }

@@ -12,7 +12,9 @@ export function memberStagesOf(
     ({ at }) => at >= mounted && at <= served,
   );
   if (new Set(changes.map(({ member }) => member)).size < 2) return {};
-  const ready = changes.filter(({ state }) => state === "healthy" || state === "listening");
+  const ready = changes.filter(
+    ({ state, isAwaited }) => state === "healthy" || (state === "listening" && isAwaited !== false),
+  );
   return Object.fromEntries(
     ready.map(({ member, at }) => [MEMBER_STAGE + member, (at - mounted) / 1_000]),
   );

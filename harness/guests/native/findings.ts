@@ -6,6 +6,7 @@
 import { isChecked } from "../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../check/durability/read-back.ts";
 import { resetsIn } from "../../check/events.ts";
+import { remarksOnBoot } from "../../check/native/boot.ts";
 import { describeBridges } from "../../check/native/bridges.ts";
 import { checkpointCost } from "../../check/native/checkpoint-cost.ts";
 import { commitCost } from "../../check/native/commit-cost.ts";
@@ -44,6 +45,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
   const writes = checkWrites(record.operations);
   const mirror = checkMirror(events, writes);
+  const boot = remarksOnBoot(events);
   const members = checkMembers(events, writes);
   const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
@@ -53,6 +55,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
     warnings: [
       ...exits,
       ...members.warnings,
+      ...boot.warnings,
       ...(unflushed.length > 0 ? unflushed : mirror.warnings),
       ...describeLostFiles(events),
       ...describeDataOutside(events),
@@ -68,6 +71,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
     },
     notes: [
       ...members.notes,
+      ...boot.notes,
       ...describeBridges(events, operations, baselineOf(lines).from),
       ...describeWritesAtRisk(writes, events),
       ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),

@@ -3,6 +3,7 @@
  * harness/guests/compose plans and runs them.
  */
 
+import * as v from "valibot";
 import { DATA_DIR } from "../../../node/block/sandbox-script.ts";
 import type { Env } from "../../docker/file/deployment.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -13,6 +14,7 @@ import {
   SCRIPTS,
   START_MS,
 } from "../compose/manifest/layout.ts";
+import { BOOT_ORDERS } from "../compose/manifest/manifest.ts";
 import { badClient, defaultClientOf } from "../compose/plan/client.ts";
 import { problemsOfMembers } from "../compose/plan/launch.ts";
 import {
@@ -47,6 +49,8 @@ const EXCEPTIONS: Exceptions = {
   sim: IN_DOCKER,
   ssh: IN_DOCKER,
 };
+/** It has no default here, so that a plan holds it only if it was given. */
+export const BOOT_OPTION = { boot: v.optional(v.picklist(BOOT_ORDERS)) };
 /** A boot of the kernel and of every member under the emulator. */
 const VM_BOOT_MS = 120_000;
 
@@ -130,7 +134,7 @@ function defineService(
   return {
     ...recorded,
     program,
-    options: { ...APPLICATION_OPTIONS, ...VM_OPTIONS },
+    options: { ...APPLICATION_OPTIONS, ...BOOT_OPTION, ...VM_OPTIONS },
     withOptions(options, isCheckpointed) {
       const outline = outlineWith(options);
       const { client: given = "" } = options;

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { CONTAINER_LOG } from "../../bed/compose/agent-protocol.ts";
 import { nameOf } from "../../check/events.ts";
+import { remedyOf } from "../../check/native/guest-start.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
 import { EMULATED_PROCESSOR } from "../../guests/image/qemu.ts";
 import type { HostedProgram } from "../../guests/native/contract.ts";
@@ -114,10 +115,9 @@ function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): Harn
     return refusal(why, "It needs a newer processor. Add --option processor=x86-64-v3.");
   if (!start.isImage) {
     const isFull = eventsNamed(events, "alert").some(({ code }) => code === "volume-full");
-    return refusal(
-      why,
-      isFull ? `Raise topology.volumeBlocks, or give ${name} less data.` : output,
-    );
+    if (isFull) return refusal(why, `Raise topology.volumeBlocks, or give ${name} less data.`);
+    const remedy = remedyOf(events, end);
+    return refusal(why, remedy === undefined ? output : `${remedy} ${output}`);
   }
   const isLate = eventsNamed(events, "guest-not-started").some(({ cause }) => cause === "timeout");
   const isEmulated = eventsNamed(events, "guest").some(({ mount }) => mount === "tcg");

@@ -2,9 +2,12 @@
 import { lstatSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
+import { describeBoot } from "../../../../harness/check/native/boot.ts";
 import { contentOf } from "../../../../harness/docker/file/sources.ts";
+import { bootPlanOf } from "../../../../harness/guests/compose/manifest/boot-plan.ts";
 import { defaultClientOf } from "../../../../harness/guests/compose/plan/client.ts";
 import {
+  manifestOf,
   notesOnUnusedSettings,
   problemsOfMembers,
 } from "../../../../harness/guests/compose/plan/launch.ts";
@@ -30,6 +33,7 @@ import {
 } from "../../../../harness/guests/compose/read/members.ts";
 import { isComposeGuest, joinGuest } from "../../../../harness/guests/compose/read/name.ts";
 import { readSource } from "../../../../harness/guests/compose/read/source.ts";
+import { BOOT_OPTION } from "../../../../harness/guests/service/definition.ts";
 import { VM_OPTIONS } from "../../../../harness/guests/service/in-vm.ts";
 import type { SiteName } from "../../../../harness/rig/rig.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
@@ -72,7 +76,7 @@ export async function protectCommand(
   const { level, options } = machineOf(flags);
   const { option: placement } = withSiteFlags({ site: flags.site ?? [], option: {} });
   const source = await readSource(resolve(shell.cwd, guest), shell.env, { isIsolated: false });
-  const service = chooseMembers(source, {}, level);
+  const service = chooseMembers(source, flags.option, level);
   refuseGuest(service, problemsOfMembers(service));
   const name = service.members.map((member) => member.name).join(", ");
   const site = siteOfApplication(service, placement);
@@ -82,10 +86,9 @@ export async function protectCommand(
   const client = flags.option?.["client"] ?? impliedClientOf(service, requests, path);
   const ports = planPorts(service, client, requests?.origins ?? []);
   const { outline } = ports;
+  const isDefaultClient = ["", defaultClientOf(service, [])].includes(client);
   const choices = [
-    ...(["", defaultClientOf(service, [])].includes(client)
-      ? []
-      : ["--option", `client=${client}`]),
+    ...(isDefaultClient ? [] : ["--option", `client=${client}`]),
     ...options.flatMap((option) => ["--option", option]),
     ...(flags.site ?? []).flatMap((text) => ["--site", text]),
   ];
@@ -110,6 +113,7 @@ export async function protectCommand(
     `${name} will run at Level ${level}, with all files on ${level === 1 ? "shared storage" : "the mirror"}, except on a tmpfs. TCP ports: ${outline.ports.join(", ")}. Client: ${outline.client}.`,
     noteOnSite(service.members.length === 1 ? name : "the guest", site, servicesBeside(service)),
     ...(requests === undefined ? [] : notesOnRequests(requests)),
+    ...(level === 3 ? [] : describeBoot(bootPlanOf(manifestOf(service, ports)))),
     ...notesOn(service),
     ...starter.notes,
   ];
@@ -145,7 +149,7 @@ function requireFittingFlags(folder: string, flags: ProtectFlags): void {
     );
 }
 
-/** The level, and the options of its VM. */
+/** The level, and the options of its boot and its VM. */
 function machineOf(flags: ProtectFlags): {
   readonly level: Level;
   readonly options: readonly string[];
@@ -153,10 +157,13 @@ function machineOf(flags: ProtectFlags): {
   const level = ([1, 2, 3] as const).find((it) => String(it) === (flags.level ?? "2"));
   if (level === undefined) throw new UsageError("--level must be 1, 2 or 3", EXAMPLE);
   const { client: _client, ...given } = flags.option ?? {};
-  if (level !== 3 && Object.keys(given).length > 0)
-    throw new UsageError("below Level 3, the only option of a service is client", EXAMPLE);
-  const hint = "The options at Level 3: client, memoryMB, processor.";
-  const parsed = parseOptions(v.strictObject(VM_OPTIONS), given, hint);
+  if (level !== 3 && Object.keys(given).some((name) => name !== "boot"))
+    throw new UsageError(
+      "below Level 3, the only options of a service are client and boot",
+      EXAMPLE,
+    );
+  const hint = "The options: client, boot below Level 3, and memoryMB and processor at Level 3.";
+  const parsed = parseOptions(v.strictObject({ ...BOOT_OPTION, ...VM_OPTIONS }), given, hint);
   return { level, options: Object.entries(parsed).map((pair) => pair.join("=")) };
 }
 

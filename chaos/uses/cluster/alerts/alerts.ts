@@ -13,7 +13,7 @@ import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../contr
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
 import { powerAlerts } from "../guest-power.ts";
 import { memberAlerts } from "../members.ts";
-import { failingGuestAlerts, GUEST_TRAPPED } from "./failing-guests.ts";
+import { endedGuestAlerts, failingGuestAlerts, GUEST_TRAPPED } from "./failing-guests.ts";
 import { applicationAlerts, storeAlerts, uncheckedAlerts } from "./findings.ts";
 import { HOST_STALLED, MACHINE_BUSY, recentAlerts } from "./recent.ts";
 import { unreachableAlert } from "./unreachable.ts";
@@ -50,6 +50,7 @@ export function alertsOf(
     ({ code }) => code !== GUEST_TRAPPED || failing.length === 0,
   );
   return [
+    ...endedGuestAlerts(rig),
     ...memberAlerts(status),
     ...unreachable.map((node) => unreachableAlert(node, rig.bed, project)),
     ...exits.map((exit) => exitAlert(exit, rig)),

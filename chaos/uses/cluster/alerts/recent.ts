@@ -47,6 +47,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   "bad-metadata": DAMAGE_HINT,
   "no-good-copy": "Repair the disk that has the current copy, or restore a backup.",
   "guest-out-of-memory": "Start the cluster again with a higher --option memoryMB.",
+  "data-set-aside":
+    "To read it, declare a volume of that name, mount it in a member, and run `faultline init` again.",
   "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",

@@ -1,6 +1,7 @@
 /** The state of one service's container. containers.ts updates it from Docker's events. */
 import type { ContainerNode } from "../../../docker/file/deployment.ts";
 import type { RunProject } from "../../../docker/project.ts";
+import { restartsAfter, startsAfterReboot } from "../../../docker/restart-policy.ts";
 
 /** Docker's default for a health check. */
 const INTERVAL_MS = 30_000;
@@ -72,8 +73,8 @@ export class Container {
     this.id = id;
     this.hasVolume = (mounts ?? []).some((mount) => mount.Type === "volume" && mount.RW);
     this.intervalMs = (config.Healthcheck?.Interval ?? 0) / 1e6 || INTERVAL_MS;
-    this.isRestarted = policy !== "" && policy !== "no";
-    this.isRestartedAfterSuccess = this.isRestarted && policy !== "on-failure";
+    this.isRestarted = startsAfterReboot(policy);
+    this.isRestartedAfterSuccess = restartsAfter(policy, 0);
   }
 
   /** Its restart policy applies to its last exit. */

@@ -10,7 +10,13 @@ export interface Manifest {
   /** The member whose exit ends the guest. */
   readonly client: string;
   readonly forwards: readonly Forward[];
+  /** How a takeover starts the members. Default: `compose`. */
+  readonly boot?: BootOrder;
 }
+
+/** As `docker compose up` does, or as Docker does after a reboot. */
+export const BOOT_ORDERS = ["compose", "docker"] as const;
+export type BootOrder = (typeof BOOT_ORDERS)[number];
 
 /** The guest has one address, so `outer` differs from `port` if another member has taken that. */
 export interface Forward {
@@ -47,11 +53,16 @@ export interface Launch {
   readonly mounts: readonly Mount[];
   /** The state that each of these members must reach before it starts. */
   readonly needs: Readonly<Record<string, "started" | "healthy" | "completed">>;
-  /** A service inside or outside the guest waits for its health or its completion. */
+  /** Those of `needs` with `required: false`. It also starts if they fail. */
+  readonly optionalNeeds?: readonly string[];
+  /** A service inside or outside the guest requires its health or its completion. */
   readonly isAwaited: boolean;
   readonly health?: HealthCheck;
-  /** A set-up waits for a job. With `maybe`, a success in the first boot shows that it is one. */
-  readonly job: "yes" | "maybe" | "no";
+  /**
+   * A set-up waits only for `yes`. An exit with 0 shows that the member is a job: with `likely` in
+   * any boot, and with `maybe` in the first.
+   */
+  readonly job: "yes" | "likely" | "maybe" | "no";
   /** `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`. */
   readonly restart: string;
   /** Without `SIG`. */

@@ -39,7 +39,12 @@ export function manifestOf(guest: ComposeGuest, ports: PortPlan): Manifest {
     peers: peersOf(member, guest),
     mounts: mountsOf(member, guest),
   }));
-  return { members, client: ports.client.member.name, forwards: ports.forwards };
+  return {
+    members,
+    client: ports.client.member.name,
+    forwards: ports.forwards,
+    ...(guest.boot === "docker" && { boot: guest.boot }),
+  };
 }
 
 export function problemsOfMembers(guest: ComposeGuest): readonly Problem[] {
@@ -78,6 +83,7 @@ export function rootOwnerOf(member: Member, { members }: ComposeGuest): Member {
 type Life = Pick<
   Launch,
   | "needs"
+  | "optionalNeeds"
   | "isAwaited"
   | "health"
   | "job"
@@ -132,6 +138,13 @@ function lifeOf(
   const needs = Object.entries(settings.depends_on)
     .filter(([needed]) => members.some(({ name }) => name === needed))
     .map(([needed, { condition = "" }]) => [needed, CONDITIONS[condition] ?? "started"] as const);
+  const optionalNeeds = needs
+    .map(([needed]) => needed)
+    .filter((needed) => settings.depends_on[needed]?.["required"] === false);
+  const waits = Object.values(config.services)
+    .map((service) => service.depends_on[member.name])
+    .filter((wait) => (wait?.condition ?? "") in CONDITIONS);
+  const isAwaited = waits.some((wait) => wait?.["required"] !== false);
   const [stopSignal = image.config.StopSignal || "TERM"] = listOf(settings["stop_signal"]);
   const health = healthCheckOf(member);
   const portSetting = portSettingOf(member);
@@ -143,11 +156,10 @@ function lifeOf(
   ].flat();
   return {
     needs: Object.fromEntries(needs),
-    isAwaited: Object.values(config.services).some(
-      (service) => (service.depends_on[member.name]?.condition ?? "") in CONDITIONS,
-    ),
+    ...(optionalNeeds.length > 0 && { optionalNeeds }),
+    isAwaited,
     ...(health && { health }),
-    job: setUpPorts.length > 0 ? "no" : jobKindOf(member),
+    job: setUpPorts.length > 0 ? "no" : jobKindOf(member, waits.length > 0 && !isAwaited),
     restart: restartPolicyOf(settings),
     stopSignal: stopSignal.replace(/^SIG/i, ""),
     stopGraceMs: millisecondsOf(settings["stop_grace_period"]) ?? 10_000,
@@ -157,10 +169,17 @@ function lifeOf(
   };
 }
 
-function jobKindOf({ node }: Member): Launch["job"] {
-  if (node.isJob) return "yes";
-  if (!mayBeTask(node)) return "no";
-  if (isTask(node)) return "yes";
+/**
+ * A set-up service may have a health check, and exit once its dependants have started. It may also
+ * stay, so no boot waits for its exit.
+ *
+ * @param isOptional its dependants start even if it fails
+ */
+function jobKindOf({ node }: Member, isOptional: boolean): Launch["job"] {
+  if (node.isJob) return isOptional ? "likely" : "yes";
+  const unchecked = { ...node, config: { ...node.config, healthcheck: undefined } };
+  if (!mayBeTask(unchecked)) return "no";
+  if (isTask(unchecked)) return mayBeTask(node) ? "yes" : "likely";
   return WORKER.test(node.service) ? "no" : "maybe";
 }
 

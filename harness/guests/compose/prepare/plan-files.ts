@@ -1,5 +1,7 @@
 /** The files of the plan that the scripts read, by their path in its folder. They hold secrets. */
 import { quote } from "../../../../node/block/shell.ts";
+import { startsAfterReboot } from "../../../docker/restart-policy.ts";
+import { bootPlanOf, firstCheckMsOf } from "../manifest/boot-plan.ts";
 import { HOST_GATEWAY, RUN } from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
 import type { HostedMember } from "./member.ts";
@@ -10,6 +12,8 @@ import { storageScriptOf } from "./storage.ts";
 const SUBNET = "172.16.255";
 /** A member may exit until another one is ready. With the back-off, these take about 100 s. */
 const SET_UP_ATTEMPTS = 11;
+/** An image may check itself once an hour. A first boot does not wait so long, unless a service does. */
+const FIRST_CHECK_AWAITED_MS = 60_000;
 
 export interface HostedGuest extends Manifest {
   readonly members: readonly HostedMember[];
@@ -27,6 +31,8 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
     client,
     gateway: `${SUBNET}.1`,
     set_up_attempts: members.length === 1 ? 1 : SET_UP_ATTEMPTS,
+    order: guest.boot ?? "compose",
+    facts: JSON.stringify(bootPlanOf(guest)),
   };
   const files = new Map([
     ["settings", scriptOf(settings)],
@@ -66,10 +72,25 @@ function scriptOf(variables: Variables): string {
     .join("");
 }
 
+/** The members with ports that a set-up waits for, and all that they depend on. */
+function servingOf({ members }: Manifest): ReadonlySet<string> {
+  const serving = new Set<string>();
+  for (const { name, needs, setUpPorts } of members.toReversed()) {
+    if (setUpPorts.length === 0 && !serving.has(name)) continue;
+    for (const member of [name, ...Object.keys(needs)]) serving.add(member);
+  }
+  return serving;
+}
+
 function settingsOf(member: HostedMember, guest: HostedGuest): Variables {
   const { name, health, identity } = member;
   const awaited = guest.members.map(({ needs }) => needs[name]);
-  const isNeeded = member.setUpPorts.length > 0 || member.isAwaited;
+  const needsOf = (isOptional: boolean): string =>
+    Object.entries(member.needs)
+      .filter(([needed]) => (member.optionalNeeds ?? []).includes(needed) === isOptional)
+      .map((need) => need.join("/"))
+      .join(" ");
+  const isCheckedSoon = firstCheckMsOf(member) <= FIRST_CHECK_AWAITED_MS;
   // The scripts count in hundredths of a second, as /proc/uptime does.
   const ticksOf = (milliseconds = 0): number => Math.ceil(milliseconds / 10);
   return {
@@ -79,15 +100,17 @@ function settingsOf(member: HostedMember, guest: HostedGuest): Variables {
     user: `${identity.uid}:${identity.gid}`,
     prefix: guest.members.length === 1 ? "" : `${name} | `,
     input: member.keepsInputOpen ? `${RUN}/members/${name}/input` : "/dev/null",
-    needs: Object.entries(member.needs)
-      .map((need) => need.join("/"))
-      .join(" "),
-    is_needed: isNeeded ? "yes" : "no",
+    needs: needsOf(false),
+    optional_needs: needsOf(true),
+    is_awaited: member.isAwaited ? "yes" : "no",
+    is_serving: servingOf(guest).has(name) ? "yes" : "no",
     is_health_awaited: awaited.includes("healthy") ? "yes" : "no",
+    is_first_check_awaited: member.isAwaited || isCheckedSoon ? "yes" : "no",
     ports: member.awaitedPorts.join(" "),
     set_up_ports: member.setUpPorts.join(" "),
     job: member.job,
     restart: member.restart,
+    starts_after_reboot: startsAfterReboot(member.restart) ? "yes" : "no",
     stop_signal: member.stopSignal,
     stop_grace: ticksOf(member.stopGraceMs),
     check_interval: ticksOf(health?.intervalMs),

@@ -7,6 +7,7 @@ import { nodesOf, type StackNode } from "../../../docker/file/stack.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
+import type { BootOrder } from "../manifest/manifest.ts";
 import type { Invocation } from "../servers/server.ts";
 import { invocationOf, listOf, withDependencies } from "./fields.ts";
 import { type Image, imageOwnerOf } from "./images.ts";
@@ -32,6 +33,7 @@ export interface ComposeGuest extends GuestSource {
   /** The other services that start. */
   readonly outside: readonly string[];
   readonly level: Level;
+  readonly boot: BootOrder;
 }
 
 export function levelOf({ system, level, vms }: ClusterSpec): Level {
@@ -67,13 +69,22 @@ export function chooseMembers(
   refuseGuest({ ...source, members: names.map((name) => ({ name })) }, problems);
   const members = names.map((name) => memberOf(name, source));
   const outside = started.filter((name) => !names.includes(name));
-  const guest = { ...source, members, outside, level };
+  const guest = { ...source, members, outside, level, boot: bootOf(options, level) };
   if (level === 3)
     refuseGuest(
       guest,
       members.flatMap((member) => problemsInVm(member, guest)),
     );
   return guest;
+}
+
+function bootOf({ boot }: Options, level: Level): BootOrder {
+  if (boot !== "docker") return "compose";
+  if (level !== 3) return boot;
+  const message = "boot=docker does not apply at Level 3, where a takeover restarts nothing";
+  throw new HarnessError("BAD_SCENARIO", message, {
+    hint: "Use Level 2, or leave the option out.",
+  });
 }
 
 /** A checkpointed VM has one architecture, no device of the host, and no way out. */

@@ -4,15 +4,20 @@
 set -eu
 plan=/tmp/plan
 run=/dev/shm/guest
+# The host takes a boot's first code, so a more exact one of the supervisor stands.
+trap '[ $? = 0 ] || echo "failed supervisor" >&4' EXIT
 mkdir "$run"
 mkfifo "$run/end"
+
+# A signal may interrupt the open of a pipe (conditions.sh).
+ask_to_stop() { until echo stop >"$run/end"; do sleep 0.01; done; }
 
 exec 3>"$plan/lock"
 flock 3
 {
-  read -r _ <"$plan/stop"
+  until read -r _ <"$plan/stop"; do sleep 0.01; done
   : >"$run/host-ends"
-  echo stop >"$run/end"
+  ask_to_stop
   # Docker may kill the host before every member has stopped.
   while sleep 1; do sync -f "$1"; done
 } 3>&- &
@@ -20,8 +25,8 @@ flock 3
 if [ "${FAULTLINE_BOOT:-}" = set-up ]; then
   (
     exec 3>&-
-    read -r _ <&4
-    echo stop >"$run/end"
+    until read -r _ <&4; do sleep 0.01; done
+    ask_to_stop
   ) &
 fi
 
@@ -29,6 +34,11 @@ status=0
 unshare --pid --fork --mount-proc busybox sh "${0%/*}/supervisor.sh" "$@" 3>&- || status=$?
 # The kernel outlives a container's exit, so its unsynced writes are kept.
 sync -f "$1"
+# vm/qemu.sh is about to fail without these disks, and cannot report a code.
+if [ "${FAULTLINE_BOOT:-}:$status" = set-up:0 ]; then
+  until [ -e /tmp/disks-built ]; do sleep 0.05; done
+  [ -e /state/vm/system ] || echo "failed vm-disks" >&4
+fi
 [ -e "$run/host-ends" ] || exit "$status"
 # The host is about to end, and must not take this for a crash.
 exec sleep 3600 3>&-

@@ -10,6 +10,8 @@ own=/.faultline/members/$1
 image=$2
 roots=/.faultline/roots
 shift 2
+# No host runs yet, which could add the remedy.
+trap '[ $? = 0 ] || echo "The image was not copied. Free space on the Docker engine (docker system df), and start again." >&2' EXIT
 
 # A host may be reading the file.
 store() {

@@ -9,6 +9,8 @@ plan=/tmp/plan
 
 node "$scripts/../prepare/main.js"
 unset FAULTLINE_MANIFEST
+# No agent runs yet, which could add the remedy.
+trap 'echo "The members got no devices or network. The engine needs loop, bridge, veth and nftables in its kernel, and must not be rootless." >&2' EXIT
 cp /sbin/docker-init "$plan/init"
 # set-up.sh deletes no root that is locked.
 while read -r root; do flock -sF "$root" busybox sleep inf & done <"$plan/roots"
@@ -35,6 +37,7 @@ stop_vm() {
 # A container gets no nodes for loop devices, and the kernel may hand out any number.
 for number in $(seq 0 255); do mknod -m 600 "/dev/loop$number" b 7 "$number"; done
 sh "$scripts/network.sh"
+trap - EXIT
 
 # `docker compose down` is no power loss: the guest stops first, while its disk still works.
 # boot.sh reads the pipe, and holds the lock until the guest's writes are on the mirror.

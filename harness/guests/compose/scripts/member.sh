@@ -1,11 +1,5 @@
-# shellcheck shell=dash disable=SC1090,SC1091,SC2154 # supervisor.sh and the plan set variables.
+# shellcheck shell=dash disable=SC1090,SC1091,SC2034,SC2154 # The plan and the other parts share variables.
 # The life of one member during one boot. Each runs in a subshell of supervisor.sh.
-
-# Sets `now`, in hundredths of a second, without a new process.
-read_clock() {
-  read -r now _ </proc/uptime
-  now=$((${now%.*} * 100 + 1${now#*.} - 100))
-}
 
 # Returns the member's exit status, and keeps its last lines. Its user must be able to open
 # /dev/stdout.
@@ -18,82 +12,26 @@ run_container() {
     END { for (row = NR > 30 ? NR - 29 : 1; row <= NR; row++) print last[row % 30] >file }'
 }
 
-# A takeover must not wait for the check's interval, since that would be downtime. A first set-up
-# does, as under Compose: an early check could reach an entry point's temporary server.
-pause_before_check() {
-  local pause="$check_interval"
-  if [ ! -e "$state/healthy.reached" ]; then
-    [ "$now" -ge "$passed_at" ] || pause=$check_start_interval
-    case $is_health_awaited:$is_new:$health in
-      yes:no:starting) pause=5 ;;
-      yes:no:* | no:*:starting) pause=$((pause < 100 ? pause : 100)) ;;
-    esac
-  fi
-  sleep "$((pause / 100)).$((pause / 10 % 10))$((pause % 10))"
+# As under Compose, its dependants and its check wait until its process exists.
+watch_container() {
+  until [ -e "$state/pid" ]; do usleep $((5000 * slowdown)); done
+  reach started
+  check_health
+  [ -e "$own/check.json" ] || watch_other_ports
 }
 
-# The timeout ends only crun, which has put the check into a process group of its own.
-run_check() {
-  local process fields
-  : >"$state/check.pid"
-  # shellcheck disable=SC2086 # crun has its flags.
-  { timeout -s KILL "$((check_timeout * slowdown))" $crun exec --pid-file "$state/check.pid" \
-    --process "$own/check.json" "$name" >"$state/check" 2>&1; } 2>/dev/null && return
-  read -r process <"$state/check.pid"
-  read -r fields 2>/dev/null <"/proc/${process:-none}/stat" || return
-  # shellcheck disable=SC2086 # The state, the parent and the group follow the name.
-  set -- ${fields##*) }
-  [ "$3" -le 1 ] || kill -KILL "-$3"
-  return 1
-}
+is_open() { nc -w 1 "$address" "$1" -e /bin/busybox true 2>/dev/null; }
 
-watch_health() {
-  local health=starting passed_at
-  read_clock
-  passed_at=$((now + check_start_period))
-  until [ -e "$run/stopping" ]; do
-    pause_before_check
-    if [ ! -e "$state/pid" ]; then continue; fi
-    if run_check; then
-      read_clock
-      passed_at=$now
-      [ "$health" = healthy ] || report "$name" healthy
-      health=healthy
-      reach healthy checked
-      continue
-    fi
-    read_clock
-    if [ "$health" != unhealthy ] && [ $((now - passed_at)) -ge $((check_retries * check_interval)) ]; then
-      health=unhealthy
-      say "$name" "its health check fails: $(tail -n 1 "$state/check")"
-      report "$name" unhealthy
-      reach checked
-    fi
+# Shows that a server without a health check is back, where no boot waits for its ports. The host
+# itself reports the first start of the client's member.
+watch_other_ports() {
+  local port
+  if [ -z "$set_up_ports" ] || [ "$boot" = vm ]; then return; fi
+  if [ "$exits" = 0 ] && { [ "$ports" = "$set_up_ports" ] || [ "$name" = "$client" ]; }; then return; fi
+  for port in $set_up_ports; do
+    until is_open "$port"; do usleep 100000; done
   done
-}
-
-# In the VM a check costs as much as many requests, and its timeout would only measure the emulator.
-# So it runs until its first success, if it had one in the set-up.
-await_health() {
-  if [ -e "$data/layers/$name/healthy-$instance" ]; then
-    await "$name/open"
-    until [ -e "$state/pid" ] && run_check; do
-      [ ! -s "$state/check" ] || say "$name" "not healthy yet: $(tail -n 1 "$state/check")"
-      sleep 1
-    done
-    report "$name" healthy
-  fi
-  reach healthy checked
-}
-
-check_health() {
-  if [ ! -e "$own/check.json" ]; then
-    reach checked
-  elif [ "$boot" = vm ]; then
-    await_health
-  else
-    watch_health
-  fi
+  report "$name" listening unawaited
 }
 
 open_ports() {
@@ -108,8 +46,8 @@ open_ports() {
 watch_ports() {
   local port attempt=0
   for port; do
-    until nc -w 1 "$address" "$port" -e /bin/busybox true 2>/dev/null; do
-      [ $((attempt % 100)) != 50 ] || echo "awaits $name port $port of $name (open: $(open_ports))" >&4
+    until is_open "$port"; do
+      [ $((attempt % 100)) != 50 ] || tell_host "awaits $name port $port of $name (open: $(open_ports))"
       attempt=$((attempt + 1))
       usleep $((20000 * slowdown))
     done
@@ -118,9 +56,8 @@ watch_ports() {
   reach open
 }
 
-# Docker's policy. A first set-up gives up on a member that keeps exiting, to name the cause.
+# Docker's policy.
 is_restarted() {
-  if [ "$is_new:$boot" != no:native ] && [ ! -e "$run/ready" ] && [ "$exits" -ge "$set_up_attempts" ]; then return 1; fi
   case $restart in
     no) return 1 ;;
     on-failure) [ "$status" != 0 ] ;;
@@ -128,13 +65,29 @@ is_restarted() {
   esac
 }
 
+# A first set-up stops waiting for a member that keeps exiting.
+keeps_exiting() {
+  [ "$is_new:$boot" != no:native ] && [ ! -e "$run/ready" ] && [ "$exits" -ge "$set_up_attempts" ]
+}
+
 # The guest ends with its client's member, and when its start can no longer finish.
 ends_guest() {
   [ "$name" != "$client" ] || return 0
-  [ ! -e "$run/ready" ] || return 1
-  [ "$is_needed" = no ] || return 0
+  if [ -e "$run/ready" ] || [ "$order" = docker ]; then return 1; fi
+  [ -z "$set_up_ports" ] || return 0
+  if [ "$is_awaited" = yes ] && ! is_reached "$name/healthy"; then return 0; fi
+  [ "$job:$is_set_up" != yes:no ] || return 0
   # What ran in the set-up must also run in the VM.
-  [ "$boot" = vm ] || { [ "$is_set_up" = no ] && [ "$status" != 0 ]; }
+  [ "$boot:$was_down" = vm:no ]
+}
+
+# Usage: end_guest <code> <the member at fault> [<its exit status>]
+end_guest() { until echo "$*" >&5; do usleep 10000; done; }
+
+# Usage: stay_down <the arguments of end_guest>. A dependant that fails in turn passes them on.
+stay_down() {
+  echo "$*" >"$state/failure"
+  release started healthy completed checked open ended
 }
 
 run_until_ended() {
@@ -144,54 +97,112 @@ run_until_ended() {
     began=$now
     status=0
     report "$name" started
-    check_health &
+    watch_container &
     watcher=$!
     run_container || status=$?
     kill "$watcher" 2>/dev/null || :
+    # It must report nothing after the exit.
+    wait "$watcher" 2>/dev/null || :
     rm -f "$state/pid"
     exits=$((exits + 1))
-    if [ -e "$run/stopping" ]; then exit; fi
+    if [ -e "$run/stopping" ]; then exit 0; fi
+    reach started
     if [ "$job:$status" = yes:0 ] || ! is_restarted; then return; fi
+    if keeps_exiting; then
+      if ends_guest; then return; fi
+      release checked
+    fi
     report "$name" restarting "$status"
     read_clock
     [ $((now - began)) -lt 1000 ] || delay=100000
     usleep "$delay"
-    if [ -e "$run/stopping" ]; then exit; fi
+    if [ -e "$run/stopping" ]; then exit 0; fi
     delay=$((delay < 30000000 ? delay * 2 : 60000000))
   done
+}
+
+# Usage: await_need <member>/<condition> <whether it is required>. Compose gives up on a dependency
+# that turns unhealthy. A takeover keeps waiting, since a crash recovery may outlast the retries.
+await_need() {
+  tell_host "awaits $name ${1%/*} to be ${1#*/}"
+  if [ "${1#*/}" = healthy ] && [ "$2:$was_up" != yes:yes ]; then
+    await "${1%/*}/checked"
+  else
+    await "$1"
+  fi
+}
+
+# Fails if a required dependency cannot reach its condition. A completed job waits too, so that its
+# dependants keep their order.
+await_needs() {
+  local need failure
+  for need in $needs; do
+    await_need "$need" yes
+    if is_reached "$need"; then continue; fi
+    failure="member-unhealthy ${need%/*}"
+    read -r failure 2>/dev/null <"$run/members/${need%/*}/failure" || :
+    report "$name" left-down dependency "${need%/*}"
+    # `docker compose up` would fail.
+    if [ "$was_up" = no ] || ends_guest; then end_guest "$failure"; else stay_down "$failure"; fi
+    return 1
+  done
+  for need in $optional_needs; do await_need "$need" no; done
+}
+
+# After a reboot Docker starts what was running and has a restart policy, and ignores `depends_on`.
+is_started_by_docker() {
+  if [ -e "$completed" ] || [ "$starts_after_reboot:$was_down" = yes:no ]; then return 0; fi
+  say "$name" "Docker would not start it after a reboot, so it stays down"
+  report "$name" left-down restart-policy
+  if ends_guest; then end_guest member-left-down "$name"; else stay_down member-left-down "$name"; fi
+  return 1
+}
+
+end_job() {
+  report "$name" completed
+  [ ! -e "$layer/healthy-$instance" ] || reach healthy
+  reach started completed
+  stay_down member-exited "$name" 0
 }
 
 supervise() {
   name=$1
   own=$plan/members/$name
   state=$run/members/$name
+  layer=$data/layers/$name
   . "$own/settings"
-  completed=$data/layers/$name/completed-$instance
+  completed=$layer/completed-$instance
   is_new=yes
-  [ ! -e "$data/layers/$name/set-up" ] || is_new=no
+  [ ! -e "$layer/set-up" ] || is_new=no
+  was_down=no
+  [ ! -e "$layer/down-$instance" ] || was_down=yes
   if [ "$was_up" = no ] || [ "$boot" = vm ]; then ports=$set_up_ports; fi
   # What ran until a failover is taken for a server, so its exit is reported.
   [ "$job:$was_up" != maybe:yes ] || job=no
   [ -n "$ports" ] || reach open
-  # A completed job waits too, so that its dependants keep their order.
-  for need in $needs; do
-    echo "awaits $name ${need%/*} to be ${need#*/}" >&4
-    await "$need"
-  done
-  reach started
-  if [ ! -e "$completed" ]; then
-    # shellcheck disable=SC2086
-    if [ -n "$ports" ]; then watch_ports $ports & fi
-    run_until_ended
-    if [ "$status" != 0 ] || [ "$job" = no ]; then
-      report "$name" exited "$status"
-      if ends_guest; then echo "$name $status" >&5; else reach open checked ended; fi
-      return
-    fi
+  if [ "$order" = docker ]; then is_started_by_docker || return 0; else await_needs || return 0; fi
+  if [ -e "$completed" ]; then
+    end_job
+    return
+  fi
+  [ "$was_down" = no ] || rm -f "$layer/down-$instance"
+  # shellcheck disable=SC2086
+  if [ -n "$ports" ]; then watch_ports $ports & fi
+  run_until_ended
+  if [ "$status" = 0 ] && [ "$job" != no ]; then
+    if is_reached "$name/healthy"; then : >"$layer/healthy-$instance"; fi
     sync -f "$data"
     : >"$completed"
     sync -f "$data"
+    end_job
+    return
   fi
-  report "$name" completed
-  reach completed open checked ended
+  report "$name" exited "$status"
+  if ends_guest; then
+    end_guest member-exited "$name" "$status"
+    return
+  fi
+  # A full volume must not end the guest here.
+  true 2>/dev/null >"$layer/down-$instance" || :
+  stay_down member-exited "$name" "$status"
 }

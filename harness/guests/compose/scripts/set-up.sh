@@ -2,6 +2,8 @@
 # Runs once in Faultline's image, before the hosts. It provides the programs of hand-over.sh, and
 # deletes the roots that are no longer needed.
 set -eu
+# No host runs yet, which could add the remedy.
+trap '[ $? = 0 ] || echo "The volumes of Faultline were not prepared. Free space on the Docker engine (docker system df), and start again." >&2' EXIT
 cd /.faultline
 # Releases up to 0.9.0 kept a copy of Faultline here.
 rm -rf app bin image-id lib* sbin usr

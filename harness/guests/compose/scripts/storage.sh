@@ -21,17 +21,32 @@ overlay() {
 }
 
 # Usage: migrate <member> <old folder> <volume>. Releases up to 0.9.0 protected one service, and
-# stored each of its volumes under the path in its container.
+# stored each of its volumes under the path in its container. After a rollback they start that folder
+# anew, and the volume keeps its own files.
 migrate() {
+  local volume="$3" count=0
   if [ "$1" != "$labelled" ] || [ ! -d "$data/$2" ]; then return; fi
-  mkdir -p "$data/volumes/$3"
-  if ! rmdir "$data/volumes/$3"; then
-    echo "the volume $3 has files already, so it cannot take the earlier data of $1"
-    exit 1
-  fi
-  mv -T "$data/$2" "$data/volumes/$3"
+  mkdir -p "$data/volumes"
+  until is_empty "$data/volumes/$volume"; do
+    count=$((count + 1))
+    # A compose file can mount a volume of this name.
+    volume=set-aside-$count-$(printf %s "$3" | tr -c 'A-Za-z0-9_.-' _)
+  done
+  [ ! -d "$data/volumes/$volume" ] || rmdir "$data/volumes/$volume"
+  mv -T "$data/$2" "$data/volumes/$volume"
   sync -f "$data"
-  say "$1" "moved its data to the volume $3"
+  say "$1" "moved its data to the volume $volume"
+}
+
+# Each boot names these, until a member mounts them or they are empty.
+name_set_aside() {
+  local folder volumes=
+  for folder in "$data"/volumes/set-aside-*; do
+    if is_empty "$folder" || grep -qF "${folder##*/}" "$plan/storage"; then continue; fi
+    say storage "the unused volume ${folder##*/} has the data that release 0.9.0 or earlier wrote"
+    volumes="$volumes ${folder##*/}"
+  done
+  [ -z "$volumes" ] || tell_host "set-aside$volumes"
 }
 
 # Usage: layer <member> <digest of its image and settings> <root>

@@ -18,11 +18,7 @@ run=/dev/shm/guest
 # Without cgroups, pivot_root and a keyring, crun works under Docker's default seccomp profile.
 crun="crun --root $run/crun --cgroup-manager=disabled"
 . "$plan/settings"
-. "${0%/*}/storage.sh"
-. "${0%/*}/member.sh"
-
-say() { echo "faultline: $1: $2"; }
-report() { echo "member $*" >&4; }
+for part in conditions storage health member; do . "${0%/*}/$part.sh"; done
 
 # A member's first report in each boot also says what it is.
 report_waiting() {
@@ -31,17 +27,8 @@ report_waiting() {
     if [ "$boot" != vm ] || [ -e "$own/healthy-$instance" ]; then traits=" has-check"; fi
   fi
   if [ "$job" = yes ] || [ -e "$own/completed-$instance" ]; then traits="$traits is-job"; fi
+  [ "$is_serving" = no ] || traits="$traits is-serving"
   report "$name" "waiting$traits"
-}
-
-# A condition is a pipe, whose readers block until it has a writer. Nothing polls.
-await() { : <"$run/members/$1"; }
-reach() {
-  for condition; do
-    [ ! -e "$state/$condition.reached" ] || continue
-    : >"$state/$condition.reached"
-    sleep inf <>"$state/$condition" &
-  done
 }
 
 # The first boot after `up` waits for every member, since services outside may depend on any of
@@ -52,20 +39,20 @@ until_ready() {
     for name in $members; do
       . "$plan/members/$name/settings"
       await "$name/started"
-      echo "awaits - the health check of $name" >&4
-      await "$name/checked"
-      echo "awaits - the job $name to complete" >&4
+      tell_host "awaits - the health check of $name"
+      [ "$is_first_check_awaited" = no ] || await "$name/checked"
+      tell_host "awaits - the job $name to complete"
       [ "$job" != yes ] || await "$name/ended"
     done
     for name in $members; do
       . "$plan/members/$name/settings"
-      [ ! -e "$run/members/$name/healthy.reached" ] || : >"$data/layers/$name/healthy-$instance"
+      if is_reached "$name/healthy"; then : >"$data/layers/$name/healthy-$instance"; fi
       : >"$data/layers/$name/set-up"
       : >"$data/layers/$name/up-$instance"
     done
   fi
   : >"$run/ready"
-  echo ready >&4
+  tell_host ready
 }
 
 stop_members() {
@@ -84,21 +71,32 @@ stop_members() {
 }
 
 until_end() {
-  read -r name status <&5
-  if [ -z "$status" ]; then
+  until read -r code name status <&5; do usleep 10000; done
+  if [ "$code" = stop ]; then
     stop_members
     return
   fi
+  tell_host "failed $code $name"
   # The host quotes the last lines of the output, which must be those of this member.
   if [ "$name" != "$members" ]; then
     killall -STOP awk 2>/dev/null || :
     cat "$run/members/$name/last-lines" 2>/dev/null || :
-    echo "$name exited with status $status"
+    [ -z "$status" ] || echo "$name exited with status $status"
   fi
-  return "$status"
+  case $code in
+    member-unhealthy) echo "$name is unhealthy: $(tail -n 1 "$run/members/$name/check")" ;;
+    member-left-down) echo "$name has no restart policy, so Docker leaves it down after a reboot" ;;
+  esac
+  return "${status:-1}"
 }
 
+# Usage: fail_as <code>. It applies to any command of this shell that fails from now on.
+# shellcheck disable=SC2064
+fail_as() { trap "[ \$? = 0 ] || tell_host failed $1" EXIT; }
+
+fail_as supervisor
 exec 5<>"$run/end"
+tell_host "plan $facts"
 # crun refuses a machine that has both versions of cgroups, even if it uses neither.
 mount -t tmpfs tmpfs /sys/fs/cgroup
 ln -s "$data" "$run/data"
@@ -110,7 +108,10 @@ for name in $members; do
   report_waiting
 done
 cd /
+fail_as storage
 . "$plan/storage"
+name_set_aside
+fail_as supervisor
 is_set_up=yes
 was_up=yes
 for name in $members; do
@@ -119,18 +120,24 @@ for name in $members; do
   [ -e "$data/layers/$name/up-$instance" ] || was_up=no
 done
 if [ "$boot:$was_up" = set-up:yes ]; then
-  echo set-up >&4
+  tell_host set-up
   exit
 fi
-[ "$was_up" = yes ] || echo installing >&4
+[ "$was_up" = yes ] || tell_host installing
+# The first boot is that of `docker compose up`.
+[ "$was_up" = yes ] || order=compose
 
 for name in $members; do
   (
-    trap '[ $? = 0 ] || echo "$name 1" >&5' EXIT
+    trap '[ $? = 0 ] || end_guest supervisor "$name"' EXIT
     supervise "$name"
   ) &
 done
-until_ready &
+(
+  trap '[ $? = 0 ] || end_guest supervisor -' EXIT
+  until_ready
+) &
 until_end &
-# Process 1 also collects orphans while it waits.
+# Process 1 also collects orphans while it waits. Only a trapped signal could interrupt it, and it
+# traps none.
 wait $!
