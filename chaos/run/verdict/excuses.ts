@@ -24,8 +24,8 @@ interface Row {
   /** Its words take the place of the check's, instead of following them. */
   readonly replaces?: true;
   /** Default: the spans take up as much time as the result missed by. */
-  covers?(result: Partial<RawResult>, spans: readonly Span[]): boolean;
-  words(detail: string, result: Partial<RawResult>): string;
+  readonly covers?: (result: Partial<RawResult>, spans: readonly Span[]) => boolean;
+  readonly words: (detail: string, result: Partial<RawResult>) => string;
 }
 
 const RECOVERY: readonly Concern[] = ["time", "outcome"];

@@ -51,8 +51,11 @@ function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
   const { checks: _, ...system } = facts.ofSystem;
   const run = { ...facts, timeline: timelineOf(facts) };
   const entries = checkersFor(facts);
-  const findings = entries.flatMap(({ name: checker, check }) =>
-    runGuarded(checker, () => check(facts)).map((result) => ({ checker, result })),
+  const findings = entries.flatMap((entry) =>
+    runGuarded(entry.name, () => entry.check(facts)).map((result) => ({
+      checker: entry.name,
+      result,
+    })),
   );
   const settled = settle(findings, run);
   const figures = { ...facts.figures, checks: settled.map(({ result }) => result) };

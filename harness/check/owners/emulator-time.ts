@@ -14,6 +14,7 @@ import type { Stretch, TimedRecord } from "./record.ts";
 interface Wait extends Gap {
   /** Absent for a success. */
   readonly error: string | undefined;
+  readonly role: string | undefined;
 }
 
 /** No delay breaks a connection. */
@@ -121,21 +122,24 @@ export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly St
       isBehindWith(wait, failure.to),
     ),
   );
-  // The probe holds requests back after a timeout, so those share its cause.
-  const isAfterLate = (wait: Wait): boolean =>
-    wait.error === NOT_SENT && late.some(({ to }) => to <= wait.to);
+  // The probe holds requests back after a timeout, so those share its cause. So do the timeouts of a
+  // read-back, whose waits the history does not have.
+  const isAfterLate = ({ error, role, to: at }: Wait): boolean =>
+    (error === NOT_SENT || (role === "readback" && error === "TIMEOUT")) &&
+    late.some(({ to }) => to <= at);
   return [...new Set([...late, ...failed.filter(isAfterLate)])];
 }
 
 /** In the order of their ends. */
 function waitsIn(lines: readonly HistoryLine[]): readonly Wait[] {
-  const sentAt = new Map<number, Micros>();
+  const sent = new Map<number, { readonly at: Micros; readonly role: string }>();
   const waits: Wait[] = [];
   for (const line of lines) {
     if (!("op" in line)) continue;
     const error = "error" in line ? line.error : undefined;
-    if (line.type === "invoke") sentAt.set(line.op, line.at);
-    else waits.push({ from: sentAt.get(line.op) ?? line.at, to: line.at, error });
+    const { at: from = line.at, role } = sent.get(line.op) ?? {};
+    if (line.type === "invoke") sent.set(line.op, line);
+    else waits.push({ from, to: line.at, error, role });
   }
   return waits;
 }

@@ -40,10 +40,10 @@ const CAUSES = {
 interface Finder {
   readonly owner: Owner;
   /** @param of the spans of the causes that others are cut from */
-  find(
+  readonly find: (
     record: TimedRecord,
     of: (cause: "guest" | "failover" | "emulation") => readonly Stretch[],
-  ): readonly Stretch[];
+  ) => readonly Stretch[];
 }
 
 export type Cause = keyof typeof CAUSES;

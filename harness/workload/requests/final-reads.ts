@@ -28,7 +28,7 @@ export interface Findings {
   /** It misses a write that was made after the faults too. */
   readonly isStalled: boolean;
   /** Undefined if the read needs a reply that this open write did not get. */
-  answerFor(write: Write): Answer | undefined;
+  readonly answerFor: (write: Write) => Answer | undefined;
 }
 
 interface Inquiry {

@@ -253,7 +253,9 @@ await t.test("connections share a lookup, in their order, unless it has failed",
   const lookup = sharedLookup((_name, _options, done) => open.push(done));
   const answers: string[] = [];
   const ask = (name: string): void =>
-    lookup("host-a", {}, (error, address) => answers.push(`${name} ${error?.message ?? address}`));
+    lookup("host-a", {}, (error, address) =>
+      answers.push(`${name} ${error?.message ?? (address as string)}`),
+    );
   ask("early");
   open[0]?.(new Error("unknown"), "");
   await waitFor(() => answers.length === 1);

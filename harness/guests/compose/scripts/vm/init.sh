@@ -47,10 +47,12 @@ watch_memory() {
 # Tells a VM that is overloaded from one that hangs. Every period reports the percentage of its time
 # in which the processor did not idle, so a frozen VM falls silent.
 watch_processor() {
-  local user nice system idle iowait irq softirq steal busy
+  local user nice system idle iowait irq softirq steal busy ticks
   read -r _ user nice system idle iowait irq softirq steal _ </proc/stat
   busy=$((user + nice + system + iowait + irq + softirq + steal))
-  echo "load $((100 * (busy - last_busy) / (busy - last_busy + idle - last_idle + 1)))" >&4
+  ticks=$((busy - last_busy + idle - last_idle))
+  [ $ticks != 0 ] || return 0
+  echo "load $((100 * (busy - last_busy) / ticks))" >&4
   last_busy=$busy
   last_idle=$idle
 }
