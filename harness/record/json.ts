@@ -92,16 +92,17 @@ export function encodeHistoryLine(line: HistoryLine): string {
         site,
         vm,
         node: line.node,
+        isRetry: line.isRetry,
       });
     }
     case "ok": {
-      const { type, at, process, op, workload, value } = line;
-      return JSON.stringify({ type, at, process, op, workload, value });
+      const { type, at, process, op, workload, value, details } = line;
+      return JSON.stringify({ type, at, process, op, workload, value, details });
     }
     case "fail":
     case "info": {
-      const { type, at, process, op, error, body } = line;
-      return JSON.stringify({ type, at, process, op, error, body });
+      const { type, at, process, op, error, body, details } = line;
+      return JSON.stringify({ type, at, process, op, error, body, details });
     }
     default:
       return unreachable(line);
