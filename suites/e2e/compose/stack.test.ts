@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { copyOfGallery } from "../../support/protected-stack.ts";
+import { copyOfGallery, edit } from "../../support/protected-stack.ts";
 import { fullSizeTest } from "../../support/size.ts";
 import {
   allText,
@@ -21,6 +21,12 @@ const flat = (text: string): string => text.replaceAll(/\s+/g, " ");
 
 await t.test("a stack survives the loss of its site", { ...options }, async (t) => {
   const cwd = copyOfGallery(t);
+  // Neither is flushed. The key is part of the start, and no read covers the thumbnails.
+  const key = `if (fs.existsSync("/files/key") && fs.statSync("/files/key").size === 0) process.exit(1);
+    setTimeout(() => fs.writeFileSync("/files/key", "key"), 6000);`;
+  edit(cwd, "worker.cjs", "const count", `${key}\nconst count`);
+  const thumbnail = 'await fs.writeFile("/uploads/small-" + name, name);';
+  edit(cwd, "front.cjs", "return [201", `${thumbnail}\nreturn [201`);
   const { status, out, err } = await inProject(cwd, `run splitsite/site-loss ${STACK} --verbose`);
   t.comment(out);
   t.equal(status, 0, "exit status", { err });
@@ -30,6 +36,11 @@ await t.test("a stack survives the loss of its site", { ...options }, async (t) 
     { durability: /^pass/, members: /^pass: all 6 members are up/ },
     "the checks",
   );
+  const losses = flat(out).match(
+    /(?<=emptied at least \d+ files? written under load to ).*?(?=, such as small-)/g,
+  );
+  t.same(losses, ["the volume uploads of worker, front"], "the lost files");
+  t.equal(flat(out).split("lost or emptied").length, 2, "and none of a database");
   t.match(flat(out), /came from site b/, "the clients' site");
   t.ok(/recovery [\d,.]+ ms \(db [\d,.]+ ms, then front /.test(flat(out)), "the members' stages", {
     recovery: JSON.stringify(verdict.recovery),

@@ -67,6 +67,26 @@ export async function application(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
+/** The waits for the members and the write-back must add little to a run that passes. */
+export async function stackRun(bench: Bench): Promise<readonly Row[]> {
+  const releasedBin = join(await releasedRoot(bench.say, "114a130d"), "harness/cli/bin.js");
+  const released: Run[] = [];
+  const current: Run[] = [];
+  for (let seed = 0; seed <= bench.count(3, 7); seed += 1) {
+    const line = `run level2/kill-active --seed ${seed + 1} ${WHOLE}`;
+    released.push(await timed(bench, line, releasedBin));
+    current.push(await timed(bench, line));
+  }
+  const failed = [...released, ...current].filter(({ verdict }) => verdict !== "pass");
+  // The first runs may build the images.
+  const slowdown = ratio(current.slice(1), released.slice(1), duration);
+  return [
+    fact("Time of a later run, s", median(current.slice(1).map(duration)).toFixed(1)),
+    atMost("Against release 0.10.0: time of a passing run", slowdown, 1.1),
+    atMost("Runs that did not pass", failed.length, 0),
+  ];
+}
+
 async function level3Rows(
   bench: Bench,
   database: readonly Run[],
