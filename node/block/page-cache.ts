@@ -17,11 +17,12 @@ const FIRST_EXTENT_DELAYED = /^ *0: +0\.\..*\bdelalloc\b/;
  * then the inodes that are open, then the extents. In that order, a file with extents existed
  * throughout, so it was closed if its inode is not listed. No name has a control character.
  */
-export function listFilesScript(marker: string, scratch: string): string {
+export function listFilesScript(marker: string): string {
+  const changed = `find . -type f -size +0 -cnewer ${marker} ! -path '*[[:cntrl:]]*'`;
   return `export LC_ALL=C
-    find . -type f -size +0 -cnewer ${marker} ! -path '*[[:cntrl:]]*' -fprint0 ${scratch} -printf 'changed %i %p\\n'
+    ${changed} -printf 'changed %i %p\\n'
     find -L /proc/[0-9]*/fd -mindepth 1 -maxdepth 1 -type f -printf 'open %i\\n'
-    xargs -0r filefrag -e <${scratch}`;
+    ${changed} -exec filefrag -e {} +`;
 }
 
 /** Reads the output of `listFilesScript`. Null if the list is too long. */

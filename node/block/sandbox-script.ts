@@ -211,8 +211,8 @@ function programScript(plan: SandboxPlan, owner: number): string {
       if [ "$request" = flush ]; then
         ${sync(installed)}
       else
-        (set +e; cd ${DATA_DIR}; ${listFilesScript(installed, `${ROOT}/.files`)}) 2>/dev/null </dev/null |
-          sed -u 's/^/cache /' >&4
+        (set +e; cd ${DATA_DIR}; ${listFilesScript(installed)}) 2>/dev/null </dev/null |
+          while IFS= read -r row; do printf 'cache %s\\n' "$row"; done >&4
       fi
       echo cache done >&4
     done <>${CACHE_PIPE} &`;
