@@ -163,7 +163,7 @@ interface HarnessEvents {
   "guest-member": MemberChange;
   /** The run has waited for the members. `logs` has the last lines of those that are not up. */
   "members-awaited": {
-    isOverdue: boolean;
+    outcome: "up" | "overdue" | "not-served";
     logs: readonly { member: string; lines: readonly string[] }[];
   };
   /** A native guest's page cache was written back, unless that took too long. `fromAtUs`: after a fault. */

@@ -36,29 +36,35 @@ const watchOf = eventFold(
 );
 
 /**
- * Waits until each member of a compose guest is up, or can no longer be so by the deadline. Does
- * nothing unless the guest serves. Then looks for the files that a reboot has lost.
+ * Waits until each member of a compose guest is up, or can no longer be so by the deadline. Then
+ * looks for the files that a reboot has lost. A guest that does not serve has had its wait.
  */
 export async function awaitMembers(run: GuestRun): Promise<void> {
   const { rig } = run;
-  if (watchOf(rig).states.latest.length === 0 || !isServed(rig)) return;
-  const deadline = lastChangeAt(rig) + patienceUs(run.plan);
-  const missing = (): readonly Member[] =>
-    watchOf(rig).expected.filter((member) => !isUp(member, rig.now()));
-  const pending = (): readonly string[] =>
-    missing().flatMap((member) => (mayComeUp(member, rig, deadline) ? member.name : []));
-  const isOver = (): boolean => (isServed(rig) ? pending().length === 0 : rig.now() >= deadline);
-  if (!isOver())
-    run.onProgress(`waiting until these members are up: ${pending().join(", ")}`, true);
-  await run.injections.waitFor(isOver, Math.max(deadline, rig.now()) + STARTED_AFTER_US);
-  if (!isServed(rig)) return;
+  if (watchOf(rig).states.latest.length === 0) return;
+  if (isServed(rig)) await untilDecided(run);
   const { source, states } = watchOf(rig);
   const isAlone = states.on(source).length === 1;
-  const logs = missing()
+  const missing = missingOf(rig);
+  const logs = missing
     .filter(({ startedAt }) => startedAt !== undefined)
     .map(({ name }) => ({ member: name, lines: lastLinesOf(rig, source, isAlone ? null : name) }));
-  rig.report("members-awaited", { isOverdue: missing().length > 0, logs });
-  if (hasBootedSinceWriteBack(rig)) await rig.guestCache?.reportLostFiles();
+  const outcome = missing.length === 0 ? "up" : "overdue";
+  rig.report("members-awaited", { outcome: isServed(rig) ? outcome : "not-served", logs });
+  if (isServed(rig) && hasBootedSinceWriteBack(rig)) await rig.guestCache?.reportLostFiles();
+}
+
+function missingOf(rig: Rig): readonly Member[] {
+  return watchOf(rig).expected.filter((member) => !isUp(member, rig.now()));
+}
+
+async function untilDecided({ rig, plan, injections, onProgress }: GuestRun): Promise<void> {
+  const deadline = lastChangeAt(rig) + patienceUs(plan);
+  const pending = (): readonly string[] =>
+    missingOf(rig).flatMap((member) => (mayComeUp(member, rig, deadline) ? member.name : []));
+  const isOver = (): boolean => (isServed(rig) ? pending().length === 0 : rig.now() >= deadline);
+  if (!isOver()) onProgress(`waiting until these members are up: ${pending().join(", ")}`, true);
+  await injections.waitFor(isOver, Math.max(deadline, rig.now()) + STARTED_AFTER_US);
 }
 
 /** The deadline applies to a member's last start. It may need longer to show that it keeps running. */

@@ -51,9 +51,9 @@ export class MemberWatch {
     }
     if (!isEvent(event, "members-awaited")) return this;
     this.#logs = event.logs ?? [];
-    if (!this.hasFault) return this;
+    if (!this.hasFault || event.outcome === "not-served") return this;
     const up = this.expected.filter((member) => isUp(member, event.at));
-    if (event.isOverdue === true) this.miss((member) => !isUp(member, event.at));
+    if (event.outcome === "overdue") this.miss((member) => !isUp(member, event.at));
     this.lastUp.push(...up.sort((left, right) => right.since - left.since).slice(0, 1));
     return this;
   }
@@ -122,7 +122,8 @@ function resultOf(watch: MemberWatch, events: readonly RunEvent[]): readonly Che
   if (expected.length + failingBefore.size < 2) return [];
   const last = events.findLast(({ what }) => what === "members-awaited" || what === "fault");
   const isReleased = states.latest.every(({ hasCheck }) => hasCheck === undefined);
-  if (!isReleased && last?.what !== "members-awaited") return [];
+  const wasAwaited = isEvent(last, "members-awaited") && last.outcome !== "not-served";
+  if (!isReleased && !wasAwaited) return [];
   const open = expected.filter(
     (member) =>
       !isUp(member, events.at(-1)?.at ?? 0) &&

@@ -166,6 +166,21 @@ await t.test("each of several failovers counts, and is written back after a repl
   t.match(checkMembers(events).checks, [{ verdict: "fail", why: /^On host b, worker/ }]);
 });
 
+await t.test("a guest that does not serve again gets no wait, and no pass", async (t) => {
+  const resultOf = async (after: readonly RunEvent[]) => {
+    const { events, awaitFrom, rig } = cluster(t, [
+      ...boot(0, "a", STEADY),
+      faultAt(20_000),
+      ...after,
+    ]);
+    rig.isServed = () => false;
+    t.equal(await awaitFrom(25_000), 25_000);
+    return checkMembers(events).checks;
+  };
+  t.same(await resultOf([]), []);
+  t.match(await resultOf(boot(21_000, "b", LOOP)), [{ verdict: "fail", why: /logged: locked$/ }]);
+});
+
 await t.test("at Level 3 the members stay up through a takeover", async (t) => {
   const { events, awaitFrom } = cluster(t, [
     event(0, "harness", "guest", { isCheckpointed: true }),
