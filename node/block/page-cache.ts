@@ -5,7 +5,13 @@
  * A loop in the sandbox serves one request at a time, and ends each reply with the line `done`.
  */
 import type { Writable } from "node:stream";
-import type { ChangedFile } from "../ports/machine-client.ts";
+
+/** A file on a native guest's volume. It is not empty. */
+export interface ChangedFile {
+  readonly path: string;
+  /** Its first bytes are only in the page cache, and no process has it open to flush them. */
+  readonly isAtRisk: boolean;
+}
 
 /** A longer list would not fit into a control message. */
 const LIST_BYTES_MAX = 2 * 1_024 * 1_024;

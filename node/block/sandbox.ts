@@ -7,9 +7,8 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Server } from "node:net";
 import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
-import type { ChangedFile } from "../ports/machine-client.ts";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
-import { PageCache, parseFiles } from "./page-cache.ts";
+import { type ChangedFile, PageCache, parseFiles } from "./page-cache.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
 
 export interface RelayOptions {

@@ -6,18 +6,14 @@
  * The program also executes between runs, so `observe` follows the host's state. While the host may
  * not serve, it freezes the program and closes the route by which clients reach it.
  */
+import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineSpec } from "../core/machine/entry.ts";
 import type { HostView } from "../core/machine/host-view.ts";
 import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
-import type {
-  ChangedFile,
-  MachineCallbacks,
-  MachineClient,
-  Timers,
-} from "../ports/machine-client.ts";
+import type { MachineCallbacks, MachineClient, Timers } from "../ports/machine-client.ts";
 import type { HostVolumes } from "./host-volumes.ts";
 import type { GuestProgram, Program, ProgramBoot } from "./program.ts";
 import { SiteMachine, type SiteOptions } from "./site-machine.ts";

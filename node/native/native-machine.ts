@@ -9,10 +9,10 @@
 
 import type { Server } from "node:net";
 import { startEmulator } from "../block/emulator.ts";
+import type { ChangedFile } from "../block/page-cache.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
-import type { ChangedFile } from "../ports/machine-client.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
 import { Members } from "./members.ts";

@@ -1,6 +1,6 @@
+import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
-import type { MachineClient } from "../ports/machine-client.ts";
 import type { MirroredVolume, StoredVolume } from "./volume.ts";
 
 /** One boot of a native guest, as node/native/native-client.ts drives it. */
@@ -18,7 +18,8 @@ export interface Program {
   powerOn?(): boolean;
   /** Writes back its page cache, if the host can reach that. */
   flush(done: () => void): void;
-  readonly listFiles?: MachineClient["listFiles"];
+  /** The files that have changed since then. Null if they are out of reach. */
+  listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
   /** Kills it. The next run reports a trap. */
   fail(why: string): void;
   /** Calls `done` once its processes are gone. */

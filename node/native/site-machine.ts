@@ -6,6 +6,7 @@
  * Rule numbers refer to docs/internals/protocol.
  */
 
+import type { ChangedFile } from "../block/page-cache.ts";
 import type { CopyReply, CopyRequest, Sums } from "../core/dr/contract/messages.ts";
 import {
   type Found,
@@ -17,7 +18,6 @@ import {
 import { invariant } from "../core/invariant.ts";
 import type { Entry, GuestWrite, MachineResult } from "../core/machine/entry.ts";
 import { type Lba, ZERO_BLOCK_SUM } from "../core/units.ts";
-import type { ChangedFile } from "../ports/machine-client.ts";
 import { type GuestProgram, NO_TRAFFIC, type Program } from "./program.ts";
 import { type Routine, RoutineRunner } from "./routine.ts";
 import { SiteDisk } from "./site-disk.ts";

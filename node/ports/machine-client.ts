@@ -83,12 +83,5 @@ export interface MachineClient {
   /** Writes back the guest's page cache, if it has one. */
   flush?(done: () => void): void;
   /** The guest's files that have changed since the last `flush`. Null if they are out of reach. */
-  listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
-}
-
-/** A file on a native guest's volume. It is not empty. */
-export interface ChangedFile {
-  readonly path: string;
-  /** Its first bytes are only in the page cache, and no process has it open to flush them. */
-  readonly isAtRisk: boolean;
+  listFiles?(done: (files: readonly object[] | null) => void): void;
 }

@@ -50,7 +50,7 @@ export class MemberWatch {
       this.miss(staysDown);
     }
     if (!isEvent(event, "members-awaited")) return this;
-    this.#logs = event.logs ?? [];
+    this.#logs = event.logs;
     if (!this.hasFault || event.outcome === "not-served") return this;
     const up = this.expected.filter((member) => isUp(member, event.at));
     if (event.outcome === "overdue") this.miss((member) => !isUp(member, event.at));

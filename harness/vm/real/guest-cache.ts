@@ -1,6 +1,6 @@
 /** Reaches the page cache of a native program or compose guest, through the host that runs it. */
 import * as v from "valibot";
-import type { ChangedFile } from "../../../node/ports/machine-client.ts";
+import type { ChangedFile } from "../../../node/block/page-cache.ts";
 import type { GuestVolume } from "../../check/native/volume-blocks.ts";
 import type { FieldsOf } from "../../record/events.ts";
 import type { Rig } from "../../rig/rig.ts";

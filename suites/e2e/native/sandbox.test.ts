@@ -13,10 +13,10 @@ import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
+import type { ChangedFile } from "../../../node/block/page-cache.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
-import type { ChangedFile } from "../../../node/ports/machine-client.ts";
 import { waitFor } from "../../support/command.ts";
 import { needsMount, sandboxLoops, storedOf } from "../../support/native.ts";
 
