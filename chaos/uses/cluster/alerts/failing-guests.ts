@@ -26,7 +26,7 @@ export const endedGuestAlerts = eventFold<readonly ClusterAlert[]>(
   (alerts, event) => {
     if (event.what === "vm" && event.state === "announced") return [];
     if (!isEvent(event, "guest-failed")) return alerts;
-    const { source, code, member, hint = "" } = event;
+    const { source, code, member, hint } = event;
     const cause = member === undefined ? code : `${code} (${member})`;
     return [{ code: "guest-failed", details: [`${source}: ${cause}`], hint }];
   },
