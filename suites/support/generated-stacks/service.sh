@@ -1,4 +1,4 @@
-# shellcheck shell=dash disable=SC2154 # The compose file sets variables.
+# shellcheck shell=dash disable=SC2012,SC2154 # The compose file sets variables, and plain names.
 # A generated service (generate.ts), or with the argument `check` its health check. It leaves marks
 # in a volume that its stack shares, and logs those that it finds when it starts.
 count() {
