@@ -109,9 +109,10 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
     arrive(head.item);
   }
 
-  /** Removes and returns a random number of the newest items. */
+  /** Removes and returns the items that have not left the sender, and some of the newest others. */
   function takeYoungest(): readonly Item<Frame>[] {
-    const kept = queue.length === 0 ? 0 : draws.below(queue.length + 1);
+    const drawn = queue.length === 0 ? 0 : draws.below(queue.length + 1);
+    const kept = Math.min(drawn, queue.filter((queued) => queued.sentAt <= clock.now()).length);
     const taken = [...queue.slice(kept), ...unsent.take()].map(({ item }) => item);
     queue = queue.slice(0, kept);
     return taken;

@@ -247,6 +247,19 @@ for (const [place, fill] of Object.entries(WAITS)) {
   });
 }
 
+await t.test("a cut lets no frame through that still waits behind a rate limit", (t) => {
+  for (const seed of SEEDS) {
+    const it = net(seed);
+    it.run(30_000);
+    it.link.delay({ latencyMs: 0, jitterMs: 0, rateKBps: 100 }, "forward");
+    sayMany(it, "dialler", 5);
+    it.link.cut("blackhole", "both");
+    it.run(100_000);
+    t.same(it.listener.heard, ["up"]);
+  }
+  t.end();
+});
+
 await t.test("a jam that begins after a death keeps none of the frames in flight", (t) => {
   for (const seed of SEEDS) {
     const it = net(seed);
