@@ -1,5 +1,7 @@
 /** Asks the definitions of a plan's system, guest and workload for all that the judge needs. */
+import { createHash } from "node:crypto";
 import { guestAtLevel, guestOf } from "../../harness/guests/registry.ts";
+import { canonicalJson } from "../../harness/record/json.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { failoverMsOf, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
@@ -19,6 +21,11 @@ export function isRandomOnServer({ swarm, topology }: Plan): boolean {
   return swarm && systemOf(topology).servers !== undefined;
 }
 
+export function planDigestOf({ topology, workload, swarm, isDeadlineGiven }: Plan): string {
+  const fields = canonicalJson([topology, workload.name, swarm, isDeadlineGiven === true]);
+  return createHash("sha256").update(fields).digest("hex").slice(0, 12);
+}
+
 export function setupOf(plan: Plan): Setup {
   const { topology: spec } = plan;
   const system = systemOf(spec);
@@ -26,6 +33,7 @@ export function setupOf(plan: Plan): Setup {
   const { data, replacesProbe } = traitsOf(plan.workload.name);
   return {
     schema: plan.schema,
+    planDigest: planDigestOf(plan),
     system: system.name,
     level: system.level ?? null,
     topology: { ...system.topology(spec), quorumSite: spec.quorumSite },

@@ -21,7 +21,6 @@ import type {
 } from "../../harness/record/types.ts";
 import { checkSchema } from "../../harness/record/verdict-file.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { problemsOf } from "../../harness/support/user-module.ts";
 import { hasCapability } from "../../harness/systems/registry.ts";
 import { clipped } from "../../reports/model/format.ts";
 import { readDataFile } from "../plan/data-file.ts";
@@ -29,7 +28,7 @@ import { type Plan, parsePlan } from "../plan/plan.ts";
 import { rateOf } from "../plan/rate.ts";
 import { withInterruptions } from "./failovers.ts";
 import { identityOf } from "./identity.ts";
-import { checkersOf, setupOf } from "./judge-run.ts";
+import { checkersOf, planDigestOf, setupOf } from "./judge-run.ts";
 import { type Evidence, evidenceOf } from "./verdict/evidence.ts";
 import { excuseFor } from "./verdict/excuses.ts";
 import { factsOf } from "./verdict/facts.ts";
@@ -117,15 +116,17 @@ function evidenceIn(folder: string): Evidence {
   return evidenceOf({ plan, setup: setupIn(folder, plan), lines: history.lines, events });
 }
 
-/** Releases before 0.11.0 stored none, so today's definitions stand in. */
+/** Today's definitions stand in if the record has none, as before 0.11.0, or that of another plan. */
 function setupIn(folder: string, plan: Plan): Setup {
   const path = join(folder, RUN_FILES.setup);
   if (!existsSync(path)) return setupOf(plan);
-  const parsed = v.safeParse(setupSchema, readDocument(path));
-  if (parsed.success) return parsed.output;
-  throw new HarnessError("BAD_RECORD", `${path}: ${problemsOf(parsed.issues, "it")}`, {
-    hint: "Delete that file, and the check derives it from the plan.",
-  });
+  try {
+    const stored = v.parse(setupSchema, readDocument(path));
+    return stored.planDigest === planDigestOf(plan) ? stored : setupOf(plan);
+  } catch (cause: unknown) {
+    const hint = "Delete that file, and the check derives it from the plan.";
+    throw new HarnessError("BAD_RECORD", `${path} is damaged`, { hint, cause });
+  }
 }
 
 /** Adds the result of a suite's own assertions, if it is known. */

@@ -124,7 +124,7 @@ function downtime(
   const silence =
     silentMs === undefined
       ? ""
-      : `; no successful reply in the last ${time(silentMs, resolutionMs)}`;
+      : `; requests failed or hung for the last ${time(silentMs, resolutionMs)}`;
   if (brokenRule !== undefined) return unknown(label, `withheld: ${brokenRule}`);
   if (measuredMs === null) return unknown(label, `no recovery was observed${silence}`);
   const error = `± ${time(resolutionMs ?? 0, 1)}`;

@@ -4,6 +4,7 @@ import { isAboutOutage } from "../../../harness/check/concerns.ts";
 import { faultsOf } from "../../../harness/check/events.ts";
 import type { Span, Timeline } from "../../../harness/check/owners/owners.ts";
 import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
+import { PROBE_DEADLINE_US } from "../../../harness/check/recovery/latency.ts";
 import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern } from "../../../harness/record/excuse.ts";
@@ -22,6 +23,8 @@ export interface Measured extends Evidence, Partial<Pick<Facts, "figures" | "all
 /** The period in which a failure arose, and how much of it a disturbance must account for. */
 export interface Miss extends Gap {
   readonly excessUs: Micros;
+  /** In place of that: the requests that missed, and how many of them were too many. */
+  readonly requests?: { readonly missed: readonly Miss[]; readonly excess: number };
 }
 
 export interface MissedLimit extends Pick<GateResult, "gate" | "value" | "limit"> {
@@ -30,7 +33,12 @@ export interface MissedLimit extends Pick<GateResult, "gate" | "value" | "limit"
 }
 
 /** Whether the spans take up as much of the miss's period as was missed by, or all of it. */
-export function accountsFor(spans: readonly Span[], { from, to, excessUs }: Miss): boolean {
+export function accountsFor(
+  spans: readonly Span[],
+  { from, to, excessUs, requests }: Miss,
+): boolean {
+  if (requests !== undefined)
+    return requests.missed.filter((miss) => accountsFor(spans, miss)).length >= requests.excess;
   const inside = spans
     .filter((span) => span.from < to && span.to > from)
     .sort((left, right) => left.from - right.from);
@@ -86,8 +94,7 @@ function missesOfGate(
   if (value === null) return [mostOf(finalWait(run))];
   const phase = faultPhase(run);
   if (isMedian) return [mostOf(phase)];
-  if (gate === "minAvailability")
-    return [{ ...phase, excessUs: (limit - value) * lengthOf(phase) }];
+  if (gate === "minAvailability") return [unservedIn(phase, limit - value, run)];
   if (gate === "maxDivergenceBlocks") {
     // The curve begins before the first fault, and grows with the time that the copies are apart.
     const apartUs = 1_000 * (run.figures?.divergence.durationMs ?? 0);
@@ -107,7 +114,39 @@ function missesOfGate(
       excessUs: Math.min(lengthOutside(gap, pauses), longestUs) - 1_000 * limit,
     }))
     .filter((miss) => miss.excessUs > 0);
-  return [{ ...phase, excessUs }, ...tooLong];
+  const slow = gate === "maxWriteLatencyMs" ? fastestOver(longestUs, phase, run) : undefined;
+  return [{ ...(slow ?? phase), excessUs }, ...tooLong];
+}
+
+/** The waits of the probe's operations that were sent in this period, in order. */
+function waitsIn(period: Gap, { operations = [] }: Measured): (Gap & { readonly isOk: boolean })[] {
+  return operations
+    .filter(
+      ({ role, invokedAt }) =>
+        role === "probe" && invokedAt >= period.from && invokedAt <= period.to,
+    )
+    .map(({ invokedAt: from, end, abandonedAt = from }) => {
+      return { from, to: end.kind === "info" ? abandonedAt : end.at, isOk: end.kind === "ok" };
+    });
+}
+
+/** A late request missed by its lateness. One that failed promptly stands for the time until the next. */
+function unservedIn(phase: Gap, shortfall: number, run: Measured): Miss {
+  const waits = waitsIn(phase, run);
+  const missed = waits.flatMap((wait, index): Miss | [] => {
+    const excessUs = lengthOf(wait) - PROBE_DEADLINE_US;
+    if (wait.isOk) return excessUs > 0 ? { ...wait, excessUs } : [];
+    return mostOf({ ...wait, to: Math.max(wait.to + 1, waits[index + 1]?.from ?? 0) });
+  });
+  const excess = Math.min(missed.length, shortfall * waits.length);
+  const miss = { ...phase, excessUs: shortfall * lengthOf(phase) };
+  return missed.length === 0 ? miss : { ...miss, requests: { missed, excess } };
+}
+
+/** The wait that sets a percentile of this latency. */
+function fastestOver(latencyUs: Micros, phase: Gap, run: Measured): Gap | undefined {
+  const slow = waitsIn(phase, run).filter((wait) => lengthOf(wait) >= Math.round(latencyUs));
+  return slow.sort((left, right) => lengthOf(left) - lengthOf(right))[0];
 }
 
 /** The moment before each unexpected exit, or before the last crash of each crash loop. */

@@ -15,10 +15,17 @@ import type { Topology } from "../../../harness/rig/system.ts";
 
 const names = v.array(v.string());
 const link = v.looseObject({ id: v.string(), dialler: v.string(), listener: v.string() });
-const topology = v.looseObject({ hosts: names, services: names, links: v.array(link) });
+const topology = v.looseObject({
+  hosts: names,
+  services: names,
+  links: v.array(link),
+  vms: v.optional(v.pipe(names, v.minLength(1))),
+});
 
 export const setupSchema = v.object({
   schema: v.number(),
+  /** Of the plan's fields that the rest follows from. */
+  planDigest: v.string(),
   system: v.string(),
   /** Null if the plan or the VM decides the level. */
   level: v.nullable(v.number()),

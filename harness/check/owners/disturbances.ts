@@ -3,7 +3,7 @@
 import { isSimulated } from "../../record/beds.ts";
 import { concerns } from "../../record/by-vm.ts";
 import { eventsNamed } from "../../record/events.ts";
-import type { Micros, RunEvent } from "../../record/types.ts";
+import type { Micros, Recovery, RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt } from "../events.ts";
 import { stoppedByVolumeAt } from "../native/guest-exits.ts";
 import { phaseStart } from "../operations.ts";
@@ -198,9 +198,9 @@ function endOfJob(job: string, { events, convergedAt, figures }: TimedRecord): M
   const ofJob = ({ process }: { readonly process?: string }): boolean => process === job;
   const exit = eventsNamed(events, "exit").findLast(ofJob);
   const startedAt = eventsNamed(events, "started").findLast(ofJob)?.at ?? 0;
-  const hasRecovered =
-    convergedAt !== null &&
-    (figures?.recovery ?? []).every((it) => it.measuredMs !== null && it.silentMs === undefined);
+  const isOver = ({ measuredMs, brokenRule, silentMs }: Recovery): boolean =>
+    (measuredMs !== null || brokenRule !== undefined) && silentMs === undefined;
+  const hasRecovered = convergedAt !== null && (figures?.recovery ?? []).every(isOver);
   if (exit !== undefined && exit.at >= startedAt)
     return exit.status === 0 || hasRecovered ? exit.at : NEVER;
   // Only a job that completes before the first fault leaves no exit in the record.

@@ -71,7 +71,10 @@ function joined(gaps: readonly Gap[]): readonly Gap[] {
   return all;
 }
 
-/** Of the waits in each reported period, the emulator owns as much as the VM was busy for. */
+/**
+ * Of the waits in each reported period, the emulator owns as much as the VM was busy for. If that is
+ * under half of them, the VM idled while requests waited, and its load was only background work.
+ */
 export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
   if (!record.setup.isEmulated) return [];
   const waits = waitsIn(record.lines);
@@ -88,7 +91,7 @@ export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stret
     const running = within(guestTime, period);
     const pieces = running.flatMap((piece) => within(waitedIn(piece.from, piece.to), piece));
     const share = Math.min(1, (period.share * totalOf(running)) / totalOf(pieces));
-    return share > 0 ? pieces.map((piece) => ({ ...piece, share })) : [];
+    return share >= 0.5 ? pieces.map((piece) => ({ ...piece, share })) : [];
   });
 }
 

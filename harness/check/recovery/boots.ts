@@ -27,12 +27,15 @@ export function rebootsIn(events: readonly RunEvent[]): readonly Boot[] {
   const boots: (Gap & { readonly earlier: readonly Instance[] })[] = [];
   // The last instance on each host, the newest last.
   let instances: readonly Instance[] = [];
-  const relevant = events.filter(({ what }) => ["vm", "announce", "exit"].includes(what));
+  const relevant = events.filter(
+    (event) => ["vm", "announce"].includes(event.what) || isEnd(event),
+  );
   for (const event of relevant.sort((left, right) => left.at - right.at)) {
     const { what, state, boot, at } = event;
-    const host = nameOf(event.source, "host") ?? String(event.host ?? event.process);
+    const host =
+      nameOf(event.source, "host") ?? String(event.host ?? event.process ?? event.target);
     const own = instances.find((instance) => instance.host === (nameOf(host, "host") ?? host));
-    if (what === "exit" && own !== undefined) own.exitAt = Math.min(own.exitAt, at);
+    if (isEnd(event) && own !== undefined) own.exitAt = Math.min(own.exitAt, at);
     if (state === "booting") starts.set(boot, at);
     if (what !== "announce" && !isAnnouncement(event)) continue;
     const others = instances.filter((instance) => instance !== own);
@@ -51,10 +54,18 @@ export function rebootsIn(events: readonly RunEvent[]): readonly Boot[] {
     // A slow link or a stalled switch can still hold what the host sent while it lived.
     const mayHold = spans.some(({ fault, target, ...span }) => {
       const isOnSender = earlier.some(({ host }) => host === target.split(" ")[0]);
-      return span.at < to && span.to > exitAt && (fault === "delay-link" || !isOnSender);
+      const holds = fault === "delay-link" || (fault === "pause-host" && !isOnSender);
+      return holds && span.at < to && span.to > exitAt;
     });
     return { from, to, silentFrom: mayHold ? Number.POSITIVE_INFINITY : Math.max(from, exitAt) };
   });
+}
+
+/** A host at a site without power is dead from the cut on, although its process ends at the heal. */
+function isEnd({ what, fault, state }: RunEvent): boolean {
+  return (
+    what === "exit" || (what === "fault" && fault === "cut-site-power" && state === "injected")
+  );
 }
 
 /**

@@ -60,6 +60,5 @@ await t.test("an outage is no shorter than the application's start", options, as
   const downtimeMs = Number(recovery?.measuredMs);
   t.ok(downtimeMs > START_MS, `a downtime of ${downtimeMs} ms`);
   // On a busy machine the clients are late, and the result states by how much.
-  const rangeMs = Math.max(AGREEMENT_MS, Number(recovery?.resolutionMs));
-  t.ok(Math.abs(downtimeMs - loggedMs) <= rangeMs, `the log shows ${loggedMs} ms`);
+  t.ok(Math.abs(downtimeMs - loggedMs) <= AGREEMENT_MS, `the log shows ${loggedMs} ms`);
 });

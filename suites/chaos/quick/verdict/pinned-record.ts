@@ -85,6 +85,25 @@ const EDITS: Readonly<Record<string, Edit>> = {
       ),
     };
   },
+  /** Each operation that is sent between these two instants fails with status 500 at once. */
+  errors: ({ lines }, period) => {
+    const [from = 0, to = 0] = period.trim().split(" ").map(Number);
+    const sent = new Map(
+      lines.flatMap((line) =>
+        line.type === "invoke" && line.at >= from && line.at < to
+          ? [[line.op, line.at] as const]
+          : [],
+      ),
+    );
+    const edited = lines.map((line): HistoryLine => {
+      const at = line.type === "ok" ? sent.get(line.op) : undefined;
+      return at === undefined || line.type !== "ok"
+        ? line
+        : { type: "info", at: at + 1, process: line.process, op: line.op, error: "status 500" };
+    });
+    const atOf = (line: HistoryLine): number => ("at" in line ? line.at : -1);
+    return { lines: edited.sort((left, right) => atOf(left) - atOf(right)) };
+  },
   /** One reply, soon after the last heal, becomes a status 429. */
   "limit-once": ({ lines, events }) => {
     const healedAt = events.findLast(({ what }) => what === "fault")?.at ?? 0;

@@ -118,6 +118,7 @@ await t.test("the emulator owns as much of a wait as the VM reports to be busy",
   };
   t.equal(ownedMs([]), 0, "no evidence");
   t.equal(ownedMs(loadFrom(0, [1, 0.5, 0, 0])), 3_000);
+  t.equal(ownedMs(loadFrom(0, [0.3, 0.3, 0.3])), 0, "background work beside a hang");
   t.equal(ownedMs(loadFrom(0, [0.25]), [100, 400]), 300, "a short wait in a mostly idle period");
   t.equal(ownedMs(loadFrom(0, [1])), 2_000, "nothing after the last report");
   t.equal(ownedMs([...loadFrom(0, [1]), ...loadFrom(27_000, [1])]), 8_000, "a late report");
