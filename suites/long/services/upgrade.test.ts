@@ -1,13 +1,16 @@
 /** A protected Redis that an earlier release set up and wrote to starts with its data. */
 import { join } from "node:path";
 import t from "tap";
+import { runImage } from "../../../harness/bed/compose/image-tag.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { unpackData, unpacked } from "../../compat/fixtures.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
-import { edit, eventually, withProtected } from "../../support/protected-stack.ts";
+import { edit, eventually, ProtectedStack, withProtected } from "../../support/protected-stack.ts";
 
-t.setTimeout(1_200_000);
+t.setTimeout(2_400_000);
 
+const flat = (text: string): string => text.replaceAll(/\s+/g, " ");
 const RESTORE = `put() { install -o node -g node -m 600 "$@"; }; cd /fixture
   put a.disk guest /data/a && put b.disk guest /data/b && put q1.store /data/q1`;
 
@@ -82,5 +85,66 @@ await t.test(
       },
       flags,
     );
+  },
+);
+
+await t.test(
+  "a whole stack's faultline.yml of 0.10.0 runs with this image, without init",
+  { skip, timeout: 600_000 },
+  async (t) => {
+    const faultline = t.fixture("symlink", packageRoot());
+    const folder = t.testdir({ ...unpacked("114a130d/stack"), node_modules: { faultline } });
+    const fixture = join(folder, "volume");
+    unpackData(fixture, "114a130d/stack-volume");
+    const stack = new ProtectedStack(folder);
+    Object.assign(stack.env, { FAULTLINE_IMAGE: runImage(), RELEASE: "this" });
+    try {
+      await stack.compose("build controller");
+      const mount = `--volume=${fixture}:/fixture:ro`;
+      await stack.compose("run --rm -T --no-deps", mount, "faultline-setup", "sh", "-ec", RESTORE);
+      await stack.up();
+      const active = await stack.redundant();
+      const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
+      t.equal(await askGuest(at, "GET", "written-by"), "114a130d");
+      await stack.compose(`kill host-${active}`);
+      t.equal(await eventually(() => askGuest(at, "GET", "written-by")), "114a130d");
+      const members = /db healthy, seed completed, cache running/;
+      t.ok(await eventually(async () => members.test(flat(await stack.faultline("status")))));
+    } finally {
+      await stack.compose("down -v -t 0");
+    }
+  },
+);
+
+/** 0.9.0 finds no folder for its volume, and starts a new one. */
+const ROLL_BACK = `old=/proc/$(ps -o pid,args | awk '$4 ~ /supervisor.sh$/ { print $1; exit }')/root/dev/shm/volume/data/%2Fdata
+  mkdir $old; echo rollback >$old/writer`;
+
+await t.test(
+  "after a rollback to 0.9.0 the cluster boots, and names the other copy",
+  { skip, timeout: 600_000 },
+  (t) => {
+    const folder = t.testdir(unpacked("15d05feb/service"));
+    const fixture = join(folder, "volume");
+    unpackData(fixture, "15d05feb/service-volume");
+    return withProtected(t, folder, async (stack) => {
+      const mount = `--volume=${fixture}:/fixture:ro`;
+      await stack.compose("run --rm -T --no-deps", mount, "faultline-setup", "sh", "-ec", RESTORE);
+      await stack.up();
+      await stack.compose(`exec -T host-${await stack.redundant()} busybox sh -ec`, ROLL_BACK);
+      await stack.compose("down");
+      await stack.up();
+      t.match(flat(await stack.faultline("status")), /data-set-aside.*kept as set-aside-1-data/);
+      const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
+      t.equal(await askGuest(at, "GET", "written-by"), "15d05feb");
+      await stack.compose("down");
+      edit(folder, "compose.yml", "data:/data", "data:/data, set-aside-1-data:/other");
+      edit(folder, "compose.yml", "\n  data:", "\n  data:\n  set-aside-1-data:");
+      await stack.init();
+      await stack.up();
+      const script = "read -r text </other/writer; echo $text";
+      t.equal(await stack.inMember(await stack.redundant(), "db", script), "rollback");
+      t.notMatch(await stack.faultline("status"), "data-set-aside");
+    });
   },
 );
