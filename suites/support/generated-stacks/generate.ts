@@ -156,10 +156,10 @@ function outlastedBy(service: Service, { services }: Stack): readonly Service[] 
 
 function settingsOf(service: Service, stack: Stack): object {
   const { name, needs, check } = service;
-  const dependencies = needs.map(({ on, condition, isRequired }) => [
-    on.name,
-    { condition: `service_${condition}`, required: isRequired },
-  ]);
+  const dependencies = needs.map(
+    ({ on, condition, isRequired }) =>
+      [on.name, { condition: `service_${condition}`, required: isRequired }] as const,
+  );
   return {
     image: IMAGE,
     restart: service.restart,

@@ -142,7 +142,8 @@ export async function underCompose(folder: string, stacks: readonly Stack[]): Pr
   try {
     const error = await project.compose("up -d").then(
       () => null,
-      (failure: { readonly stderr: string }) => failure.stderr.trim().split("\n").at(-1) ?? "",
+      (failure: unknown) =>
+        (failure as { readonly stderr: string }).stderr.trim().split("\n").at(-1) ?? "",
     );
     if (error !== null) return failedOutcome(services, error, await log());
     return await settledOutcome(services, { log, states });

@@ -105,7 +105,10 @@ function linesOf(writes: readonly Stored[], { reads, readAt }: Setting): readonl
     for (const [index, { from, to, end }] of attempts.entries()) {
       const call = isList ? { f: "append", key: "writes" } : { f: "write", key: id };
       const role = index === 0 ? { role: "probe" } : { role: "load", isRetry: true };
-      add({ at: from, value: id, ...call, ...role }, { at: to, type: end, value: null, error: "TIMEOUT" });
+      add(
+        { at: from, value: id, ...call, ...role },
+        { at: to, type: end, value: null, error: "TIMEOUT" },
+      );
     }
   const copies = ({ deliveredAt }: Stored, name: string): number =>
     (deliveredAt[name] ?? []).filter((at) => at <= readAt).length;
