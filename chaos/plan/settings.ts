@@ -3,6 +3,7 @@
  * validation, and puts that flag in the replay command. It may also set a field of the load, or a
  * gate: a limit that fails the run. The file imports little, to keep `--help` fast.
  */
+
 import * as v from "valibot";
 import { BEDS } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
@@ -15,6 +16,7 @@ import {
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
 import { systemWords } from "../../harness/support/system-flags.ts";
+import { isModulePath } from "../../harness/support/user-module.ts";
 import { blockCount } from "./block-count.ts";
 
 export interface Setting {
@@ -250,4 +252,14 @@ export function wordsOf({ flag, unit = "", value }: Setting & { value: unknown }
   if (Array.isArray(value)) return [name, value.join(" ")];
   if (typeof value !== "object" || value === null) return [name, `${String(value)}${unit}`];
   return Object.entries(value).flatMap((entry) => [name, entry.join("=")]);
+}
+
+/**
+ * Whether a setting must be given again beside `--plan`. That includes a workload's file or URL,
+ * which a stored plan is not allowed to load.
+ */
+export function isBesidePlan(given: ReturnType<typeof givenIn>[number]): boolean {
+  return given.name === "workload"
+    ? isModulePath(String(given.value))
+    : given.isBesidePlan === true;
 }

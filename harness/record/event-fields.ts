@@ -12,6 +12,7 @@
 import type { DivergenceSample } from "./divergence.ts";
 import type { BootPlan, MemberChange } from "./members.ts";
 import type { CallPeriod, OwnCalls } from "./own-calls.ts";
+import type { Hit, Traffic } from "./traffic.ts";
 
 export interface EventFields
   extends HarnessEvents,
@@ -30,32 +31,6 @@ export interface InjectionFields {
   /** From 1. */
   step?: number;
   atInjectUs: number;
-}
-
-/** What one container sent to another that it called, and got back. */
-export interface Flow {
-  from: string;
-  to: string;
-  connections: number;
-  /** Packets that end a message. */
-  calls: number;
-  replies: number;
-  bytes: number;
-}
-
-/** The flows of a stack without load, and with load before the first fault. */
-export interface Traffic {
-  idleUs: number;
-  idle: readonly Flow[];
-  fromUs: number;
-  toUs: number;
-  loaded: readonly Flow[];
-}
-
-/** What a fault acted on. A part is a node, or the two ends of a link. */
-export interface Hit {
-  at: number;
-  parts: readonly (readonly string[])[];
 }
 
 interface HarnessEvents {

@@ -28,14 +28,13 @@ import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { bedWith, requireRunnableOnSites } from "../../plan/real-sites.ts";
-import { givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
+import { givenIn, isBesidePlan, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Baseline, rateOfBaseline } from "./baseline.ts";
 import { hasSeveralCells, prepareCells } from "./experiment.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
 import { canBePinned } from "./run-batch.ts";
 import {
-  isBesidePlan,
   NotRunnable,
   type RunsAsked,
   refuseWithoutDevices,

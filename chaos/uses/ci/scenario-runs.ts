@@ -23,7 +23,6 @@ import type { StartContext, SystemDefinition } from "../../../harness/rig/defini
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isModulePath } from "../../../harness/support/user-module.ts";
 import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import {
   applyGates,
@@ -42,7 +41,7 @@ import { type Plan, planRun } from "../../plan/plan.ts";
 import { rateOf, withGuestRate, withOpenRate } from "../../plan/rate.ts";
 import { onSites, requireRunnableOnSites } from "../../plan/real-sites.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
-import { fieldsOf, givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
+import { fieldsOf, givenIn, isBesidePlan, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { plansOfCell } from "../../plan/vary/cell-plans.ts";
 import { type Cell, wordsOfCell } from "../../plan/vary/grid.ts";
@@ -389,14 +388,4 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
   if (isStored) words.push("--plan", `${shortPath(folder, cwd)}/plan.json`);
   else words.push(...wordsOfCell(asked.cell));
   return [FAULTLINE, ...words.map(quoted)].join(" ");
-}
-
-/**
- * Whether a setting must be given again beside `--plan`. That includes a workload's file or URL,
- * which a stored plan is not allowed to load.
- */
-export function isBesidePlan(given: ReturnType<typeof givenIn>[number]): boolean {
-  return given.name === "workload"
-    ? isModulePath(String(given.value))
-    : given.isBesidePlan === true;
 }

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import type { LogLine } from "../../check/announced-retry.ts";
 import type { Deployment, Env } from "../../docker/file/deployment.ts";
 import { RunProject } from "../../docker/project.ts";
-import type { Hit, Traffic } from "../../record/event-fields.ts";
+import type { Hit, Traffic } from "../../record/traffic.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
 import type { Address } from "../../rig/connection.ts";

@@ -9,8 +9,8 @@ import { failuresIn, tally } from "../../check/failures.ts";
 import { phaseStart } from "../../check/operations.ts";
 import { overloadIn } from "../../check/recovery/overload.ts";
 import { CLIENT_NODES } from "../../docker/file/stack.ts";
-import type { Flow, Traffic } from "../../record/event-fields.ts";
 import { eventsNamed } from "../../record/events.ts";
+import type { Flow, Traffic } from "../../record/traffic.ts";
 import type { Call, Micros } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 

@@ -3,7 +3,7 @@
  * holder, the sidecar container that owns its network namespace.
  */
 
-import type { Flow } from "../../../record/event-fields.ts";
+import type { Flow } from "../../../record/traffic.ts";
 import type { Holder } from "./holder.ts";
 import { countersIn } from "./rules.ts";
 

@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import { type Deployment, networkOwner } from "../../../docker/file/deployment.ts";
 import { aliasesOn } from "../../../docker/isolation.ts";
 import type { RunProject } from "../../../docker/project.ts";
-import type { Flow } from "../../../record/event-fields.ts";
+import type { Flow } from "../../../record/traffic.ts";
 import type { Address } from "../../../rig/connection.ts";
 import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";

@@ -5,7 +5,7 @@
  * covers the check for services that keep crashing.
  */
 import t from "tap";
-import type { Flow } from "../../../../harness/record/event-fields.ts";
+import type { Flow } from "../../../../harness/record/traffic.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { callsOf, exerciseOf } from "../../../../harness/systems/stack/exercised.ts";
 import { checkStability, composeMs } from "../../../../harness/systems/stack/stability.ts";
