@@ -144,12 +144,13 @@ function injectedIn(plan: Plan, events: readonly RunEvent[]): readonly InjectedF
     });
 }
 
-function takenStepOf(injected: InjectedFault, { topology }: Setup): TakenStep {
+function takenStepOf(injected: InjectedFault, { topology, hostsVms }: Setup): TakenStep {
   const { step, target } = injected;
   const name = nameOfStep(step);
   // A target reads like "a" or "a (alink, mgmt)".
   const [on = target] = target.split(" (");
-  const strands = topology.hosts.includes(on) ? faultOf(name)?.strands : undefined;
+  // A server's nodes may change sites during the start, so only a host's site is known.
+  const strands = hostsVms && topology.hosts.includes(on) ? faultOf(name)?.strands : undefined;
   const takenSite = strands?.({ ...step, on }, { topology, resolve: () => on }) ?? null;
   const isIdle = isFaultStep(step) && injected.proof?.hasBitten === false;
   const isLasting = isFaultStep(step) && step.forMs === null;
