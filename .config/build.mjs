@@ -189,6 +189,9 @@ async function bundleHarness() {
     entryPoints: inDist(HARNESS_ENTRIES),
     outdir: join(DIST, HARNESS),
     splitting: true,
+    // Names stay, for stack traces. The indentation would be a twentieth of the package.
+    minifyWhitespace: true,
+    lineLimit: 200,
     external: packages.filter((name) => !INLINED.includes(name)),
     plugins: [keepModuleUrls],
   });
