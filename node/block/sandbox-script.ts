@@ -214,7 +214,7 @@ function programScript(plan: SandboxPlan, owner: number): string {
         (set +e; cd ${DATA_DIR}; ${listFilesScript(installed)}) 2>/dev/null </dev/null |
           while IFS= read -r row; do printf 'cache %s\\n' "$row"; done >&4
       fi
-      echo cache done >&4
+      echo "cache done" >&4
     done <>${CACHE_PIPE} &`;
   if (plan.isContainer === true) return containerScript(plan, offerFlush);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
