@@ -24,8 +24,6 @@ export type { EventName, RunEvent } from "./events.ts";
 export {
   ABORTED,
   type HistoryEvent,
-  type HistoryHeader,
-  type HistoryLag,
   type HistoryLine,
   type HistoryPhase,
   NOT_SENT,
