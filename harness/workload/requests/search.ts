@@ -109,7 +109,7 @@ export class Search {
     return this.#needs.every((part) => picked.has(part));
   }
 
-  /** Starts the patience of `drain` anew. */
+  /** Restarts the timeout of `drain`. */
   expectMore(): void {
     this.#progressAt = this.#reader.now();
   }
