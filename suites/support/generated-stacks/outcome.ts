@@ -29,6 +29,8 @@ type States = ReadonlyMap<string, string>;
 
 const SETTLED_WITHIN_MS = 120_000;
 const POLL_MS = 1_500;
+/** A host's log also has its events, and `guest-progress` repeats the guest's last line. */
+const HOST_EVENTS = /^\{"level":.*$/gm;
 
 /** BusyBox and service.sh. It needs no registry. */
 export async function buildServiceImage(folder: string): Promise<void> {
@@ -156,7 +158,8 @@ export async function underCompose(folder: string, stacks: readonly Stack[]): Pr
 export async function asGuest(folder: string, stacks: readonly Stack[]): Promise<Outcome> {
   const project = projectOf(folder, stacks);
   const services = stacks.flatMap((stack) => stack.services);
-  const log = (): Promise<string> => project.compose("logs host-a host-b");
+  const log = async (): Promise<string> =>
+    (await project.compose("logs --no-log-prefix host-a host-b")).replaceAll(HOST_EVENTS, "");
   const states = async (): Promise<States> => {
     const status = JSON.parse(await project.faultline("status --json")) as ClusterStatus;
     const entries = (status.vms?.[0]?.members ?? []).map(({ name, state, exitStatus = 0 }) => {
