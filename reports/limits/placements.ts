@@ -83,13 +83,18 @@ export function placementsTableOf({ curves, sweep }: Findings): readonly (readon
     // The answer for a range has its limits, and an emulated VM cannot try one.
     ...(isRange || sweep.basis?.isEmulated === true
       ? []
-      : [row("limit", (placement) => describeLimit(placement, sweep))]),
+      : [row("limit", (placement) => describeLimit(placement, afterFailover, sweep))]),
   ];
 }
 
-function describeLimit({ limitRttMs, isLimitFarther }: Placement, sweep: Sweep): string {
+/** Only the placement after a failover is tried on links beyond the question. */
+function describeLimit(placement: Placement, afterFailover: Placement, sweep: Sweep): string {
+  const { limitRttMs, isLimitFarther } = placement;
   if (limitRttMs === null) return "not known";
   if (limitRttMs === 0) return "none";
+  // Its shorter bound would make the better placement look like the worse.
+  if (isLimitFarther === true && limitRttMs < (afterFailover.limitRttMs ?? 0))
+    return "not searched";
   const limit = describeAtMost(limitRttMs, sweep);
   return isLimitFarther === true ? `${limit.replace(" round trip", "")} or more` : limit;
 }

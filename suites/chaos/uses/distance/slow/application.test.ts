@@ -73,6 +73,19 @@ await t.test("the answer is that of the worse placement, and the headline has bo
   });
 });
 
+await t.test("the better placement never shows an untried limit as the shorter one", async (t) => {
+  const findings = judged(applicationAt([5]), "request p95 < 1s");
+  const limitsAt = (limitRttMs: number) => {
+    const curves = findings.curves.map(({ afterFailover, ...curve }) => ({
+      ...curve,
+      ...(afterFailover && { afterFailover: { ...afterFailover, limitRttMs } }),
+    }));
+    return partsTableOf({ ...findings, curves })[4];
+  };
+  t.same(limitsAt(90), ["limit", "not searched", "90 ms or more"]);
+  t.same(limitsAt(5), ["limit", "5 ms or more", "5 ms or more"]);
+});
+
 await t.test("a read with many statements decides too", async (t) => {
   const [reason] = reasonsOf(judged(applicationAt([5], 30), "request p95 < 100ms"));
   t.match(reason, /for reads after a failover, request p95 is an estimated 170 ms/);
