@@ -25,13 +25,15 @@ export interface DivergenceOverTime {
   readonly peakBlocks: number;
   readonly peakBytes: number;
   /**
-   * The most acknowledged writes that only one host, or only one site, held at one time. Null if
-   * the history has no write.
+   * The most acknowledged writes that only one host, or only one site, held at one time. They
+   * include the probe's, and the earlier ones that went with a replaced disk. Null if the history
+   * has no write.
    */
   readonly peakWrites: number | null;
   /** `peakWrites` is a lower bound: blocks were corrupt, or operations do not say if they write. */
   readonly hasUncountedWrites?: true;
   /** How long the copies differed, in total. */
   readonly durationMs: number;
+  /** The blocks that still differed at the end, as when a host stays down. */
   readonly endBlocks: number;
 }

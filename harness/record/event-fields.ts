@@ -1,7 +1,7 @@
 /**
- * The fields of each event in `events.ndjson`. docs/internals/events.md explains them. The nodes'
- * own types must be assignable to these, which the simulator's drivers check. Times whose names end
- * in `AtUs` are on the run clock.
+ * The fields of each event in `events.ndjson`. docs/internals/events.md explains the common ones.
+ * The nodes' own types must be assignable to these, which the simulator's drivers check. Times whose
+ * names end in `AtUs` are on the run clock.
  *
  * Some stored names need a translation. `hasBitten`: the fault took effect. `mark`: a coverage
  * point was reached. `page`: a host persisted its metadata, in which `right` is what it may do
@@ -72,8 +72,7 @@ interface HarnessEvents {
   };
   /** Other work took this `share` of a busy thread's time, which is too little to starve a run. */
   contended: { why: string; share: number };
-  /** The machine withheld CPU time during the fault phase. */
-  /** `stallsMs` counts from the start of the fault phase. */
+  /** The machine withheld CPU time during the fault phase, from whose start `stallsMs` counts. */
   starved: { why: string; stallsMs?: readonly (readonly [from: number, to: number])[] };
   /** An estimate of what the nodes of a site must add to their clock to get the controller's. */
   "site-clock": { site: string; nodes: readonly string[]; offsetUs: number; errorUs: number };
@@ -96,6 +95,7 @@ interface HarnessEvents {
   check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
   /** What a checker's `ask` returned for a node, or why it threw. */
   answer: { checker: string; node: string; value?: unknown; error?: string };
+  /** The console has moved the sites. */
   distance: { miles: number; rttMs: number; unit?: "mi" | "km" };
   teardown: None;
   /** In a live cluster, a process was paused or resumed from outside, as by Docker or `kill`. */
@@ -118,6 +118,7 @@ interface HarnessEvents {
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
+  /** A native guest. An image has the `mount` `kvm`, or `tcg` if it is emulated. */
   guest: {
     name: string;
     version: string | null;
@@ -195,6 +196,7 @@ interface HarnessEvents {
     withoutPolicy?: readonly string[];
   };
   "late-jobs": { services: readonly string[] };
+  /** The flows between a compose file's services, idle and under load. */
   traffic: Traffic;
   stability: {
     stableMs: number;

@@ -2,7 +2,7 @@
 export interface Loss {
   /** Includes `givenUp`. */
   readonly acknowledged: number;
-  /** The age of the oldest. */
+  /** From the oldest to the last fault before the loss, or to the newest if that is later. */
   readonly oldestMs: number | null;
   /** Those that a resolved split brain or a forced promotion gave up. Absent if there are none. */
   readonly givenUp?: number;

@@ -44,7 +44,7 @@ export interface CheckResult {
   readonly code?: CheckCode;
   /** `data`, `time`, `outcome` or `exits`. Present if the name does not say what it concerns. */
   readonly concern?: Concern;
-  /** What made a failure `unknown`: `starved`, `link-outage`, `fault-did-not-act`, `rate-limit`. */
+  /** What made a failure `unknown`. docs/reference/results.md lists the codes. */
   readonly excuse?: Excuse;
   /** With the code `rule-broken`: the name of the invariant. */
   readonly rule?: string;
@@ -116,7 +116,8 @@ export interface Recovery {
   readonly vm?: string;
   /**
    * Downtime. Null if unknown: the service did not return, was silent at the end, or the
-   * resolution is too coarse.
+   * resolution is too coarse. It is if the clients' timers were late by more than 25 ms, a tenth of
+   * the downtime and the time between two probes.
    */
   readonly interruptionMs: number | null;
   /**
@@ -124,7 +125,7 @@ export interface Recovery {
    * `resolutionMs`. Null if the service did not return.
    */
   readonly measuredMs: number | null;
-  /** The measurement uncertainty of the downtime. */
+  /** The probe's period, or the worst delay of the clients' timers around the gap if that is longer. */
   readonly resolutionMs: number | null;
   /**
    * How long the service or a session had been silent when the window ended. Present only if that
@@ -170,8 +171,11 @@ export interface Divergence extends Partial<DivergenceOverTime> {
    * differ. `knownBlocks` then counts those that only lag, and `silentBlocks` those that diverged.
    */
   readonly unit?: "key" | "digest";
+  /** Blocks that differ after the faults, and await a resync. */
   readonly knownBlocks: number;
+  /** Blocks that differ although both hosts consider them in sync. They always fail the run. */
   readonly silentBlocks: number;
+  /** `two` if both disks have changed. */
   readonly way: "none" | "one" | "two";
   /** The check `divergence` has no result, so a 0 in the two counts above means nothing. */
   readonly isUnchecked?: true;
@@ -187,6 +191,7 @@ export interface SplitBrain {
   readonly durationMs?: number;
   /** The host that gave up its side. Absent if neither did. */
   readonly discarded?: string;
+  /** Each side's own writes, how many of them were read back, and the blocks that it changed. */
   readonly sides: readonly {
     readonly host: string;
     /** Writes acknowledged only by this side. */
@@ -240,7 +245,10 @@ export interface VerdictDocument {
   readonly conditions?: Readonly<Record<string, string>>;
   /** Present for a cell of an experiment. */
   readonly vary?: Variation;
-  /** Absent for the pair. */
+  /**
+   * Of a server, a compose file or a native guest. `strictness` says where the test was stricter
+   * than a usual machine.
+   */
   readonly system?: StackFigures & {
     readonly name: string;
     readonly version?: string;
@@ -291,7 +299,10 @@ export interface VerdictDocument {
   readonly dr?: DrFigures;
   /** Present only if the run's checks ask for it. Null if there was no split brain. */
   readonly splitBrain?: SplitBrain | null;
-  /** Share of probe slots served between fault instant and end, 0…1; null without a probe. */
+  /**
+   * The share of probe writes acknowledged within 2 s, from the first fault to the end. For a compose
+   * file, requests that the first fault cut off count too. Null without a probe.
+   */
   readonly availability: number | null;
   /** Length of the availability window. The same downtime is a smaller share of a longer window. */
   readonly availabilityOverMs?: number | null;

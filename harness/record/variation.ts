@@ -24,6 +24,10 @@ export const variationSchema = v.object({
   adapted: v.exactOptional(v.array(v.picklist(["times", "expectations"]))),
 });
 
+/**
+ * The `scenario` of a cell, and its `settings`, each with `name`, `text` and, if numeric, `value` and
+ * `unit`. `adapted` says whether a built-in scenario's `times` or `expectations` were changed.
+ */
 export type Variation = v.InferOutput<typeof variationSchema>;
 export type VariedSetting = v.InferOutput<typeof settingSchema>;
 

@@ -2,9 +2,9 @@
  * Codecs for the frames between two hosts that carry disk blocks: `write` (a mirrored guest write),
  * `copy` (resync) and `fetched` (the reply to a request for one block). peer.ts calls them.
  *
- * Each has the common header (peer-head.ts), then the blocks. docs/internals/protocol/wire.md has
- * the offsets. A block that goes straight to disk is a view of the received frame, since it is too
- * short-lived to need a copy.
+ * Each has the common header (peer-head.ts), its own fields, the VM's name, and then the blocks. A
+ * block that goes straight to disk is a view of the received frame, since it is too short-lived to
+ * need a copy.
  */
 
 import { sumOfBlock } from "../core/block-sum.ts";
@@ -30,6 +30,7 @@ const WRITE = {
   sum: 80,
   vm: 84,
 } as const;
+/** The next frame of the stream is another write of this epoch. */
 const IS_MORE_DUE = 1;
 
 export function encodeWrite(frame: PeerFrame, { write, isMoreDue }: BodyOf<"write">): Uint8Array {

@@ -1,6 +1,6 @@
 /**
  * Writes and parses the header that all binary frames between two hosts share, for peer-blocks.ts
- * and peer-log.ts. docs/internals/protocol/wire.md has the offsets.
+ * and peer-log.ts.
  */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";

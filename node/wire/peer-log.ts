@@ -3,8 +3,8 @@
  * carries entries (the VM's numbered inputs), and a `machine-part` a piece of a VM snapshot.
  * peer.ts calls them.
  *
- * docs/internals/protocol/wire.md has the offsets. Client data and snapshot parts are views of the
- * received frame.
+ * A `log` has the number of its first entry, and the others follow without gaps. Client data and
+ * snapshot parts are views of the received frame.
  */
 
 import { invariant } from "../core/invariant.ts";

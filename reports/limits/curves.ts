@@ -256,7 +256,10 @@ export interface Curve {
   readonly resyncNeeds?: number;
   /** At the distance that was asked about, if its bytes were counted. */
   readonly linkUse?: LinkUse;
-  /** At the distance that was asked about, or the point of a range that is nearest to its limit. */
+  /**
+   * At the distance that was asked about, or the point of a range that is nearest to its limit. With
+   * unknown disks, a range has that of the slowest.
+   */
   readonly cost?: Cost;
   readonly concurrency?: Concurrency;
   /** In the unit of the first objective of throughput. */
@@ -288,6 +291,7 @@ export interface Curve {
   /** Round trips of the nearest and the farthest point that counts. */
   readonly range: { readonly from: number; readonly to: number } | null;
   readonly limit: Limit | null;
+  /** The objective that sets the limit. */
   readonly breaksFirst: string | null;
   /** The interval crosses an end of the range, so a repeat may have another outcome. */
   readonly marginal: boolean;

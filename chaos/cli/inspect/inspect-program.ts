@@ -26,7 +26,7 @@ Exit status (for several paths, that of the worst result):
 
 const AUDIT_HELP = `
 Finds corrupt blocks, split brain, and blocks that differ although neither host
-has marked them for resync. Never writes to a disk (docs/reference/results.md).
+has marked them for resync. Never writes to a disk (docs/reference/record.md).
 
 Example:
   faultline audit .faultline/runs/latest/disks/{a,b}.disk

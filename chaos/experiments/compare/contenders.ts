@@ -155,6 +155,6 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
     const why = error.message
       .replaceAll(/^(steps\S*\.|topology\.)/gm, "--")
       .replace("--forMs", "--for");
-    throw new UsageError(`${name}: ${why}`, "See docs/reference/results.md.");
+    throw new UsageError(`${name}: ${why}`, "See docs/reference/systems.md.");
   }
 }

@@ -119,6 +119,17 @@ function givenUp(requests: readonly Request[], events: readonly Line[]) {
   };
 }
 
+/**
+ * A loss starts at a fault since the previous loss:
+ * - the first one, if the hosts report the loss within two failure timeouts of it, or while the only
+ *   quorum service is out of reach;
+ * - otherwise the last one that still lasts. Except for a cut link, that includes two timeouts after
+ *   its heal. For `flap-link` it is the start of the down phase.
+ *
+ * Any other loss starts at its report. Beside a fault that only slows, a cut of `alink`, `mgmt`,
+ * `lan`, `trunk` or `wan` explains only a loss within two timeouts. A fault counts the losses that
+ * begin before the next fault. A link fault, or one that only slows, counts all until its heal.
+ */
 function redundancyIn(events: readonly Line[], plan: Plan, setting: Setting, until: number) {
   const steps = events.filter(({ what }) => what === "fault");
   const faults = steps

@@ -6,6 +6,8 @@ import { blocks, code, sentence, table } from "./markdown.ts";
 /** The page describes these once for all faults. */
 const COMMON_FIELDS = ["on", "forMs", "impairs"];
 
+const SAME_IN_SIM = /^the same( with a simulated \w+)?$/;
+
 export function faultReference(): string {
   const sorted = FAULTS.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   return blocks(...sorted.map(faultSection));
@@ -29,8 +31,8 @@ function faultSection(fault: AnyFault): string {
     `### ${name}`,
     sentence(summary),
     [
-      `- In \`local\` and \`compose\`: ${effect.local}.`,
-      `- In \`sim\`: ${effect.sim}.`,
+      `- ${sentence(effect.local)}`,
+      ...(SAME_IN_SIM.test(effect.sim) ? [] : [`- In \`sim\`: ${effect.sim}.`]),
       `- Evidence: ${proves}.`,
     ].join("\n"),
     rows.length === 0 ? "" : table(["Field", "Flag", "Meaning", "Default"], rows),

@@ -5,6 +5,7 @@ import { readSection } from "../bench/section.ts";
 import { apiReference } from "./api.ts";
 import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
+import { excuseTable } from "./excuses.ts";
 import { FAULT_INDEX, faultIndex } from "./fault-index.ts";
 import { faultReference } from "./faults.ts";
 import { guestTable } from "./guests.ts";
@@ -19,6 +20,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     "docs/reference/catalogue.md": catalogue(),
     "docs/reference/cli.md": await cliReference(),
     "docs/guides/troubleshooting.md": errorTable(),
+    "docs/reference/results.md": excuseTable(),
     "docs/reference/faults.md": faultReference(),
   };
   return new Map(
