@@ -78,10 +78,9 @@ export class ComposeBoot {
       await members.ready;
       await untilReady(file, ending.signal);
       if (ending.signal.aborted) return;
-      sandbox.flush?.(() => {
-        isSetUp = true;
-        sandbox.stopMembers?.();
-      });
+      // A flush would mark a new volume as installed, which only a start in the VM may do.
+      isSetUp = true;
+      sandbox.stopMembers?.();
     };
     supervisor.enter("copying");
     const sandbox = startSandbox({

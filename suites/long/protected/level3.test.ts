@@ -84,6 +84,7 @@ await t.test(
       cache.disconnect();
       await stack.compose("stop");
       const logs = await stack.compose("logs host-a host-b");
+      t.notMatch(logs, "did not start again", "a set-up that its members survive is kept");
       t.match(logs, /"target":"mail.example".*"target":"192.0.2.1:25"/s, "both calls are noted");
       t.equal(
         logs.match(/db \| .*database system is shut down/g)?.length,

@@ -74,19 +74,30 @@ watch_health() {
 # In the VM a check costs as much as many requests, and its timeout would only measure the emulator.
 # So it runs until its first success, if it had one in the set-up.
 await_health() {
+  local health=starting has_passed=no grace_end due
+  read_clock
+  grace_end=$((now + check_start_period))
   if [ -e "$layer/healthy-$instance" ]; then
     await "$name/open"
+    pause_if_new
     until run_check; do
       [ ! -s "$state/check" ] || say "$name" "not healthy yet: $(tail -n 1 "$state/check")"
-      sleep 1
+      if [ "$is_new" = no ]; then sleep 1; else pause_if_new; fi
     done
     report "$name" healthy
   fi
   reach healthy checked
 }
 
+pause_if_new() {
+  [ "$is_new" = yes ] || return 0
+  schedule_check
+  pause_before_check
+}
+
 check_health() {
   if [ ! -e "$own/check.json" ]; then
+    await_trial
     reach checked
   elif [ "$boot" = vm ]; then
     await_health

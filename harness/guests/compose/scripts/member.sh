@@ -106,8 +106,9 @@ run_until_ended() {
     rm -f "$state/pid"
     exits=$((exits + 1))
     if [ -e "$run/stopping" ]; then exit 0; fi
+    note_exit
     reach started
-    if [ "$job:$status" = yes:0 ] || ! is_restarted; then return; fi
+    if [ "$job:$status" = yes:0 ] || ! is_restarted || fails_trial; then return; fi
     if keeps_exiting; then
       if ends_guest; then return; fi
       release checked
@@ -185,7 +186,8 @@ supervise() {
     end_job
     return
   fi
-  [ "$was_down" = no ] || rm -f "$layer/down-$instance"
+  # If the trial fails, the next boot must still know that it may stay down.
+  [ "$was_down:$is_trial" != yes:no ] || rm -f "$layer/down-$instance"
   # shellcheck disable=SC2086
   if [ -n "$ports" ]; then watch_ports $ports & fi
   run_until_ended

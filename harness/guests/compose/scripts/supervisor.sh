@@ -10,6 +10,7 @@ data=$1
 labelled=$2
 # Level 3 boots twice: natively for the `set-up`, and then in the `vm`.
 boot=${FAULTLINE_BOOT:-native}
+is_trial=${FAULTLINE_TRIAL:-no}
 # Every process is about so much slower under the emulator.
 slowdown=1
 [ "$boot" != vm ] || slowdown=20
@@ -18,7 +19,7 @@ run=/dev/shm/guest
 # Without cgroups, pivot_root and a keyring, crun works under Docker's default seccomp profile.
 crun="crun --root $run/crun --cgroup-manager=disabled"
 . "$plan/settings"
-for part in conditions storage health member; do . "${0%/*}/$part.sh"; done
+for part in conditions storage trial health member; do . "${0%/*}/$part.sh"; done
 
 # A member's first report in each boot also says what it is.
 report_waiting() {
@@ -50,6 +51,13 @@ until_ready() {
       : >"$data/layers/$name/set-up"
       : >"$data/layers/$name/up-$instance"
     done
+    note_duration
+  fi
+  # Natively the host's flush creates this file (node/block/sandbox-script.ts).
+  if [ "$boot" = vm ] && [ ! -e "$data/../installed" ]; then
+    sync -f "$data"
+    : >"$data/../installed"
+    sync -f "$data"
   fi
   : >"$run/ready"
   tell_host ready
@@ -76,6 +84,10 @@ until_end() {
     stop_members
     return
   fi
+  if is_on_trial && [ "$code" != supervisor ]; then
+    end_trial "$name"
+    return
+  fi
   tell_host "failed $code $name"
   # The host quotes the last lines of the output, which must be those of this member.
   if [ "$name" != "$members" ]; then
@@ -95,6 +107,8 @@ until_end() {
 fail_as() { trap "[ \$? = 0 ] || tell_host failed $1" EXIT; }
 
 fail_as supervisor
+read_clock
+booted_at=$now
 exec 5<>"$run/end"
 tell_host "plan $facts"
 # crun refuses a machine that has both versions of cgroups, even if it uses neither.
@@ -137,6 +151,7 @@ done
   trap '[ $? = 0 ] || end_guest supervisor -' EXIT
   until_ready
 ) &
+if is_on_trial; then watch_trial & fi
 until_end &
 # Process 1 also collects orphans while it waits. Only a trapped signal could interrupt it, and it
 # traps none.

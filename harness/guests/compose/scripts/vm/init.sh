@@ -66,4 +66,22 @@ until read -r -t 2 _; do
   watch_memory
   watch_processor
 done <>/tmp/timer &
-FAULTLINE_BOOT=vm unshare -pf --mount-proc busybox sh /scripts/supervisor.sh /volume/data -
+
+# Usage: supervise <whether it is a trial>
+supervise() {
+  FAULTLINE_BOOT=vm FAULTLINE_TRIAL=$1 unshare -pf --mount-proc busybox sh /scripts/supervisor.sh /volume/data -
+}
+
+# No client has used a volume that lacks this file.
+if [ -e /volume/installed ]; then
+  supervise no
+  exit
+fi
+supervise yes
+[ -e $run/discard ] || exit 0
+[ ! -e /volume/installed ] || exit 1
+# shellcheck disable=SC1091
+. /scripts/trial.sh
+discard_set_up /volume/data
+find $run -mindepth 1 -maxdepth 1 ! -name end -exec rm -rf {} +
+supervise no
