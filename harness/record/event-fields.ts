@@ -252,6 +252,7 @@ interface HostEvents {
   console: { boot: string; line: string };
   "guest-mounted": None;
   "guest-booted": None;
+  "guest-resumed": None;
   /** Every few seconds of a start. `line` is the guest's last, and `writtenMiB` is of this phase. */
   "guest-progress": {
     /** The port that a program has yet to open or answer on, and its other ports. */

@@ -8,20 +8,23 @@ import { untilReady } from "../native/readiness.ts";
 import type { Exit, Report, Supervisor } from "../native/supervisor.ts";
 import { type MirroredVolume, ownerOf } from "../native/volume.ts";
 import type { NativeFile } from "../ports/process-file.ts";
+import type { GuestClock } from "./guest-clock.ts";
 
 export class ComposeBoot {
   /** The supervisor in the VM lets clients in. */
   isReady = false;
   readonly #file: NativeFile;
   readonly #supervisor: Supervisor;
+  readonly #clock: GuestClock;
   readonly #report: Report;
   /** Of the set-up, and then of the VM. */
   #members: Members;
   #exitStatus: string | undefined;
 
-  constructor(file: NativeFile, supervisor: Supervisor, report: Report) {
+  constructor(file: NativeFile, supervisor: Supervisor, clock: GuestClock, report: Report) {
     this.#file = { ...file, imageBytes: undefined };
     this.#supervisor = supervisor;
+    this.#clock = clock;
     this.#report = report;
     this.#members = new Members(report);
   }
@@ -50,6 +53,8 @@ export class ComposeBoot {
     if (kind === "mounted" && this.#supervisor.phase === "booting")
       this.#supervisor.enter("starting");
     if (kind === "exit") this.#exitStatus = status;
+    if (kind === "clock" && /^\d{13}$/.test(status ?? ""))
+      this.#clock.take(Number(status), Date.now());
     if (kind === "load") {
       const busyShare = Number(status) / 100;
       this.#report("guest-load", { isBusy: busyShare > 0.5, busyShare });

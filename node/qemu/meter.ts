@@ -12,6 +12,7 @@ class Period {
   pauseUs = 0;
   longestPauseUs = 0;
   bytes = 0;
+  clockBehindMs = 0;
   flushes = 0;
   writes = 0;
 }
@@ -20,7 +21,7 @@ export interface CheckpointCost {
   readonly pauseMs: number;
   readonly bytes: number;
   readonly disk: readonly DiskAction[];
-  /** How much time the guest's clock has lost since it began to serve. */
+  /** How far the guest's wall clock was behind at the end of the pause. */
   readonly clockBehindMs: number;
 }
 
@@ -40,13 +41,14 @@ export class CheckpointMeter {
     period.pauseUs += pauseUs;
     period.longestPauseUs = Math.max(period.longestPauseUs, pauseUs);
     period.bytes += cost.bytes;
+    period.clockBehindMs = Math.max(period.clockBehindMs, Math.round(cost.clockBehindMs));
     for (const { kind } of cost.disk) period[kind === "flush" ? "flushes" : "writes"] += 1;
     const { from, flushes, writes, ...sums } = period;
     const spanMs = performance.now() - from;
     if (spanMs < Math.max(PERIOD_MS, (from - this.#since) / 20)) return;
     const spanUs = Math.round(spanMs * 1_000);
     this.#report("guest-io", { spanUs, flushes, bytes: writes * BLOCK_SIZE });
-    this.#report("checkpoints", { spanUs, ...sums, clockBehindMs: Math.round(cost.clockBehindMs) });
+    this.#report("checkpoints", { spanUs, ...sums });
     this.#period = new Period();
   }
 }

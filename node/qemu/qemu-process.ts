@@ -94,6 +94,11 @@ export class QemuProcess {
     this.#socket(FD.reports).write("stop\n");
   }
 
+  /** Tells a compose guest the time. */
+  sendTime(nowMs: number): void {
+    this.#socket(FD.reports).write(`clock ${nowMs}\n`);
+  }
+
   kill(): void {
     this.owner = null;
     for (const socket of this.#child.stdio) socket?.destroy();

@@ -20,6 +20,7 @@ import { type Exit, type Report, Supervisor } from "../native/supervisor.ts";
 import type { StoredVolume } from "../native/volume.ts";
 import type { CheckpointedFile } from "../ports/process-file.ts";
 import { ComposeBoot } from "./compose-boot.ts";
+import { GuestClock } from "./guest-clock.ts";
 import { installImage } from "./install.ts";
 import { type CheckpointCost, CheckpointMeter } from "./meter.ts";
 import { GuestLink } from "./network/guest-link.ts";
@@ -56,6 +57,7 @@ export class Runner implements Emulator {
   readonly #link: GuestLink;
   readonly #supervisor: Supervisor;
   readonly #compose: ComposeBoot | null;
+  readonly #clock: GuestClock;
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS);
   #state: State = "preparing";
   #qemu: QemuProcess | null = null;
@@ -89,11 +91,14 @@ export class Runner implements Emulator {
       waitsFor: () => `waiting for ${this.#compose?.awaited}`,
       whyNotReady: () => `because it was waiting for ${this.#compose?.awaited}`,
     });
-    this.#compose = file.isContainer ? new ComposeBoot(file, this.#supervisor, report) : null;
     this.#memory = new WorkingMemory(replica.memory);
     this.#disk = this.#openDisk();
     const saved =
       phase === "serving" ? loadState(this.#memory, file.checkpoints.memoryBytes) : null;
+    this.#clock = new GuestClock(saved?.clockMs ?? null);
+    this.#compose = file.isContainer
+      ? new ComposeBoot(file, this.#supervisor, this.#clock, report)
+      : null;
     this.#probe = saved === null ? new StartProbe(file) : null;
     this.#link = new GuestLink(
       {
@@ -153,12 +158,14 @@ export class Runner implements Emulator {
     );
   }
 
-  async #takeOver({ devices, clockMs }: SavedState): Promise<void> {
+  async #takeOver({ devices }: SavedState): Promise<void> {
     const qemu = this.#own(this.#options.takeSpare());
     this.#supervisor.enter("serving");
     await this.#watched(qemu.prepare(devices));
+    this.#correctClock(qemu);
     await this.#watched(this.#resume(qemu));
-    await this.#cycle(qemu, clockMs);
+    this.#options.report("guest-resumed", {});
+    await this.#cycle(qemu, false);
   }
 
   /** The supervisor's deadline stands in for the watchdog: QEMU may load from a cold disk. */
@@ -179,7 +186,7 @@ export class Runner implements Emulator {
     await qemu.prepare(null);
     await this.#resume(qemu);
     await this.#logDiskUntil(() => this.#probe === null);
-    await this.#cycle(qemu, null);
+    await this.#cycle(qemu, true);
   }
 
   #own(qemu: QemuProcess): QemuProcess {
@@ -205,13 +212,13 @@ export class Runner implements Emulator {
     disk.blocksWhenFull = false;
   }
 
-  async #cycle(qemu: QemuProcess, savedClockMs: number | null): Promise<void> {
+  /** The first pause after a boot carries all its memory, and no client waits for it. */
+  async #cycle(qemu: QemuProcess, hasBooted: boolean): Promise<void> {
     const { monitor } = qemu;
     const { memoryBytes } = this.#options.file.checkpoints;
-    let clockMs = savedClockMs;
     let last: Omit<CheckpointCost, "bytes"> | null = null;
-    for (;;) {
-      if (clockMs !== null) await this.#untilDue(last?.pauseMs ?? 0);
+    for (let isFirst = hasBooted; ; isFirst = false) {
+      if (!isFirst) await this.#untilDue(last?.pauseMs ?? 0);
       await this.#watched(this.#pause(qemu));
       await this.#until(() => this.#isApplied);
       if (last !== null) this.#measure({ ...last, bytes: this.#appliedBytes ?? 0 });
@@ -220,15 +227,20 @@ export class Runner implements Emulator {
         this.#cut("starting", this.#memory.cutBoot());
         await this.#until(() => this.#isApplied);
       }
-      // The first pause carries the whole boot, and no client waits for it.
-      const isFirst = clockMs === null;
-      clockMs = clockMs === null ? Date.now() : clockMs + monitor.stoppedAt - monitor.resumedAt;
+      const clockMs = this.#clock.stopAfter(monitor.resumedAt, monitor.stoppedAt);
       saveState(this.#memory, memoryBytes, { devices, tcp: this.#link.tcp.save(), clockMs });
       const { disk } = this.#cut("serving", this.#memory.cut());
+      this.#correctClock(qemu);
       await this.#watched(this.#resume(qemu));
       const pauseMs = Math.max(0, monitor.resumedAt - monitor.stoppedAt);
       if (!isFirst) last = { pauseMs, disk, clockBehindMs: monitor.resumedAt - clockMs };
     }
+  }
+
+  /** Only between a save and the next run. During a save, QEMU would deliver it into the state. */
+  #correctClock(qemu: QemuProcess): void {
+    const nowMs = Date.now();
+    if (this.#compose !== null && this.#clock.claimStep(nowMs)) qemu.sendTime(nowMs);
   }
 
   async #pause({ monitor }: QemuProcess): Promise<void> {

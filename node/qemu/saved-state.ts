@@ -13,7 +13,7 @@ export interface SavedState {
   /** The processors and devices, in QEMU's format. */
   readonly devices: Uint8Array;
   readonly tcp: TcpState;
-  /** The time by a clock that was right when the guest began to serve, and stops with the guest. */
+  /** The guest's wall clock, as far as the host knows it (guest-clock.ts). */
   readonly clockMs: number;
 }
 

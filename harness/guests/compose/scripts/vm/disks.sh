@@ -42,4 +42,9 @@ system=/opt/faultline-vm/system
 mount --bind $plan $system/plan
 mount --bind "${0%/*}/.." $system/scripts
 [ ! -d /inputs ] || mount --rbind /inputs $system/inputs
+# For clock.sh. The host has Perl anyway, for its checkpoints.
+mkdir -p $system/perl
+mount -t tmpfs tmpfs $system/perl
+# shellcheck disable=SC2046
+cp /usr/bin/perl $(LD_TRACE_LOADED_OBJECTS=1 /usr/bin/perl | busybox grep -o '/[^ ]*') $system/perl
 build $system $shared/system

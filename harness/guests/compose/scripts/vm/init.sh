@@ -31,7 +31,7 @@ mkdir $run
 mkfifo $run/end
 {
   # A read ends without a line while no host is connected.
-  until read -r _ <&4; do sleep 1; done
+  until sh /scripts/vm/clock.sh <&4 >&4; do sleep 1; done
   until echo stop >$run/end; do sleep 0.1; done
   # Docker may kill the host before every member has stopped.
   while sleep 1; do sync; done
