@@ -33,6 +33,10 @@ export interface RequestDetails {
   readonly isCut?: true;
   /** On a listing that keeps failing: the start of its last success, and the next read's end. */
   readonly failedBetween?: readonly [number, number];
+  /** On a write of the probe: it was sent this long after its invocation, since others were open. */
+  readonly heldUs?: number;
+  /** The slots that came meanwhile. They were not sent, and count as waiting for this write. */
+  readonly skippedSlots?: number;
 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -51,4 +55,6 @@ export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   shown: v.exactOptional(v.record(v.string(), v.nullable(count))),
   isCut: flag,
   failedBetween: v.exactOptional(v.strictTuple([count, count])),
+  heldUs: v.exactOptional(count),
+  skippedSlots: v.exactOptional(count),
 });

@@ -153,6 +153,10 @@ export interface Recovery {
   readonly applicationWaitMs?: number | null;
   /** With it, the requests that did not succeed from this fault to the next, the commonest first. */
   readonly replies?: readonly FailedReplies[];
+  /** Only for a compose guest at Level 3: the part of `measuredMs` until the VM ran again. */
+  readonly pairMs?: number;
+  /** With it, the part in which requests waited for the busy emulator. */
+  readonly emulatorMs?: number;
 }
 
 /** One fault of a series. `recovery` has its downtime. */
@@ -287,6 +291,8 @@ export interface VerdictDocument {
   };
   /** Failovers that no step caused. Absent in an unfinished run, and in earlier releases. */
   readonly falseFailovers?: number;
+  /** Only if the reads of a request file can show them, and the check `atomicity` has an answer. */
+  readonly halfDoneWrites?: number;
   /** The calls that a suite passed to `measure`. Absent without any. */
   readonly ownCalls?: OwnCalls;
   /** Counts by outcome. `info` means indeterminate. */

@@ -64,6 +64,8 @@ const recovery = v.looseObject({
   otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
   writeLatencyMs: v.exactOptional(v.object({ before: latency, during: latency, after: latency })),
   applicationWaitMs: v.exactOptional(figure),
+  pairMs: v.exactOptional(number),
+  emulatorMs: v.exactOptional(number),
   replies: v.exactOptional(
     v.array(
       v.object({ status: text, count: number, isMisleading: v.exactOptional(v.literal(true)) }),
@@ -178,6 +180,7 @@ export const verdictSchema = v.looseObject({
   vary: v.exactOptional(variationSchema),
   recovery: v.array(recovery),
   falseFailovers: v.exactOptional(number),
+  halfDoneWrites: v.exactOptional(number),
   ownCalls: v.exactOptional(ownCallsSchema),
   ...outcome,
   vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),

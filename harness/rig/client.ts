@@ -81,9 +81,9 @@ export interface WorkloadSpec {
   readonly probePeriodMs?: number | undefined;
   /** The probe is slower than `probePeriodMs` if the system does not sustain that rate. */
   readonly choosesRate?: boolean | undefined;
-  /** An emulator runs the application, so concurrent requests warm it before the load. */
+  /** An emulator runs the application, so the load warms it first, and opens few writes at once. */
   readonly warmsEmulator?: boolean;
-  /** The probe then waits for as long as that took, plus this, in place of `timeoutMs`. */
+  /** The probe then waits for as long as that took plus this, if `timeoutMs` is shorter. */
   readonly timeoutBeyondWarmUpMs?: number;
 }
 

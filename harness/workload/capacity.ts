@@ -21,8 +21,6 @@ const ROUNDED = { above: 10, to: 5 } as const;
 /** A trial lasts this long, and until each client has had two replies. */
 const TRIAL = { us: 250_000, requestsPerClient: 2 } as const;
 const CLIENTS_MAX = 64;
-/** The usual size of a connection pool. */
-const WARMING_CLIENTS = 10;
 /** If doubling the clients raises throughput by less than this factor, they only queue. */
 const GAIN_MIN = 1.25;
 /** One trial without a gain may be chance, such as a cache that was still cold. */
@@ -61,20 +59,26 @@ export async function chooseRate(clock: Clock, search: RateSearch): Promise<numb
 }
 
 /**
- * Warms an application under an emulator, and returns its rate. Concurrent clients make it fill its
- * pools, and go on until it gets no faster. The rate follows from one client alone, since a takeover
- * leaves the emulator cold again, and unable to serve a crowd.
+ * Warms an application under an emulator until it gets no faster, and returns the requests a second
+ * that it then serves. One client does that, since the load opens no more writes than it needs
+ * (open-writes.ts).
  */
 export async function warmUp(clock: Clock, search: RateSearch): Promise<number> {
-  const { rateMax, deadline, isClosed } = search;
+  const { deadline, isClosed } = search;
   let best = 0;
-  for (let flatTrials = 0; flatTrials < FLAT_TRIALS && clock.now() < deadline && !isClosed(); ) {
-    const throughput = await throughputOf(WARMING_CLIENTS, clock, search);
+  let flat: number[] = [];
+  while (flat.length < FLAT_TRIALS && clock.now() < deadline && !isClosed()) {
+    const throughput = await throughputOf(1, clock, search, 1);
     if (throughput === 0) await clock.until(isClosed, clock.now() + TRIAL.us);
-    flatTrials = throughput < GAIN_MIN * best ? flatTrials + 1 : 0;
+    flat = throughput < GAIN_MIN * best ? [...flat, throughput] : [];
     best = Math.max(best, throughput);
   }
-  return Math.min(rateMax, rateFor(await throughputOf(1, clock, search), true));
+  return flat.length === 0 ? best : Math.max(...flat);
+}
+
+/** The writes that must be open at once to sustain `rate`, if one client reaches `throughput`. */
+export function openWritesFor(rate: number, throughput: number): number {
+  return Math.min(CLIENTS_MAX, Math.ceil((SPARE_FACTOR * rate) / throughput));
 }
 
 /** The rate for an application that serves at most `throughput` requests a second. */
@@ -92,7 +96,12 @@ export function slowerPeriodUs(periodUs: number, isEmulated = false): number {
 }
 
 /** Requests served a second. A client stops at its first failure, so none is flooded with errors. */
-async function throughputOf(clients: number, clock: Clock, search: RateSearch): Promise<number> {
+async function throughputOf(
+  clients: number,
+  clock: Clock,
+  search: RateSearch,
+  requestsMin: number = TRIAL.requestsPerClient,
+): Promise<number> {
   const { session, rateMax, isClosed } = search;
   const began = clock.now();
   const enough = (SPARE_FACTOR * rateMax * TRIAL.us) / 1_000_000;
@@ -107,7 +116,7 @@ async function throughputOf(clients: number, clock: Clock, search: RateSearch): 
       endedAt = clock.now();
       if (kind === "ok") served += 1;
       const isOver = served >= enough || endedAt - began >= TRIAL.us;
-      const isDone = kind !== "ok" || isClosed() || (isOver && count >= TRIAL.requestsPerClient);
+      const isDone = kind !== "ok" || isClosed() || (isOver && count >= requestsMin);
       if (isDone) running -= 1;
       else send(count + 1);
     });

@@ -2,13 +2,15 @@
 import type { Micros } from "../record/types.ts";
 import type { Clock, Endpoint } from "../rig/connection.ts";
 import type { WorkloadSpec } from "../rig/rig.ts";
-import { chooseRate, warmUp } from "./capacity.ts";
+import { chooseRate, openWritesFor, rateFor, warmUp } from "./capacity.ts";
 import { sharedProbePeriodMs } from "./places.ts";
 import { PROBE_PERIOD_US } from "./probe.ts";
 
 export interface ProbePace {
   readonly periodUs: number;
   readonly timeoutMs: number | undefined;
+  /** Under an emulator, the most writes that one probe may have open. */
+  readonly openMax?: number;
 }
 
 interface Setting {
@@ -23,7 +25,7 @@ interface Setting {
 
 /**
  * With `choosesRate`, the probes share a rate that the system sustains. A takeover makes an emulator
- * cold again, so with `timeoutBeyondWarmUpMs` they wait for as long as it took to get warm.
+ * cold again, so with `timeoutBeyondWarmUpMs` they wait for at least as long as it took to get warm.
  */
 export async function choosePace(clock: Clock, setting: Setting): Promise<ProbePace> {
   const { spec, places, beganAt, deadline, isClosed } = setting;
@@ -35,14 +37,21 @@ export async function choosePace(clock: Clock, setting: Setting): Promise<ProbeP
   if (!(choosesRate || warmsEmulator) || place === undefined || isClosed()) return planned;
   const session = place.target.dial({ timeoutMs });
   const rateMax = (places.length * 1_000) / periodMs;
-  const measure = warmsEmulator ? warmUp : chooseRate;
-  const rate = await measure(clock, { session, rateMax, deadline, isClosed });
+  const search = { session, rateMax, deadline, isClosed };
+  const alone = warmsEmulator ? await warmUp(clock, search) : null;
+  const rate =
+    alone === null ? await chooseRate(clock, search) : Math.min(rateMax, rateFor(alone, true));
   session.close();
-  const periodUs = 1_000_000 / Math.max(Math.min(1, rate), Math.floor(rate / places.length));
-  const neededMs = (clock.now() - beganAt) / 1_000 + (timeoutBeyondWarmUpMs ?? 0);
+  const shareOfRate = Math.max(Math.min(1, rate), Math.floor(rate / places.length));
+  const periodUs = choosesRate && rate !== rateMax ? 1_000_000 / shareOfRate : planned.periodUs;
+  const warmUpMs = (clock.now() - beganAt) / 1_000;
+  const neededMs = Math.max(timeoutMs ?? 0, warmUpMs + (timeoutBeyondWarmUpMs ?? 0));
   return {
-    ...planned,
-    ...(choosesRate && rate !== rateMax && { periodUs }),
-    ...(timeoutBeyondWarmUpMs !== undefined && { timeoutMs: 1_000 * Math.ceil(neededMs / 1_000) }),
+    periodUs,
+    timeoutMs:
+      timeoutBeyondWarmUpMs === undefined ? timeoutMs : 1_000 * Math.ceil(neededMs / 1_000),
+    ...(alone !== null && {
+      openMax: openWritesFor(choosesRate ? rate / places.length : 1_000 / periodMs, alone),
+    }),
   };
 }

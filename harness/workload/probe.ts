@@ -15,8 +15,9 @@ import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { Crowd } from "./crowd.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
+import { OpenWrites } from "./open-writes.ts";
 import { createSlotPool } from "./recorder.ts";
-import { SteadinessMeter } from "./steadiness.ts";
+import { SteadinessMeter, windowSize } from "./steadiness.ts";
 
 export interface Probe extends Loop {
   /** Keys that may exist, oldest first. Excludes keys whose write is in flight or failed. */
@@ -39,6 +40,8 @@ export interface ProbeOptions {
   readonly burst?: Burst | undefined;
   /** Present where a request that times out stays with the system, as an HTTP request does. */
   readonly backlog?: Backlog | undefined;
+  /** The most writes that may be open (open-writes.ts). Default: any number. */
+  readonly openMax?: number | undefined;
   /** The clients' timeout. Absent if they only ping, since a crowd would then show nothing. */
   readonly crowdTimeoutUs?: Micros | undefined;
   /** The operation of each slot. */
@@ -75,7 +78,8 @@ function isServed(ending: Ending): boolean {
 export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const { periodUs, backlog, late, ended, crowdTimeoutUs } = options;
   const meter = new SteadinessMeter(periodUs);
-  const { live, sessions, hasOpened, send } = openSender(options);
+  const open = options.openMax === undefined ? null : new OpenWrites(clock, options.openMax);
+  const { live, hasOpened, send, close } = openSender(options, open);
   let replies = 0;
   let rateLimited = 0;
   const burst = new BurstPacer(clock, options.burst);
@@ -84,7 +88,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     ? new Crowd(clock, crowdTimeoutUs, (end) => send("load", end))
     : null;
   const issue = (): void => {
-    if (!hasOpened()) return;
+    if (!hasOpened() || open?.skipsSlot() === true) return;
     const sentAt = clock.now();
     const isAdmitted = backlog?.admit(sentAt, meter.periodUs) ?? true;
     const measure = meter.sent(sentAt);
@@ -105,7 +109,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     live,
     replies: () => replies,
     status: () => ({
-      ...meter.status(clock.now()),
+      ...unlessBehind(meter.status(clock.now()), open),
       rateLimited,
       backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
       ...(crowd && { crowd: crowd.state() }),
@@ -125,20 +129,27 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       crowd?.stop();
       stopTimetable();
     },
-    close() {
-      for (const session of sessions) session.close();
-    },
+    close,
   };
 }
 
-interface Sender extends Pick<Probe, "live"> {
-  readonly sessions: readonly SystemSession[];
+/** Service is not steady while the probe has to skip slots. */
+function unlessBehind(
+  status: ReturnType<SteadinessMeter["status"]>,
+  open: OpenWrites | null,
+): typeof status {
+  const { settledTo, periodUs } = status;
+  const isBehind = open !== null && settledTo - open.skippedAt < windowSize(periodUs) * periodUs;
+  return isBehind ? { ...status, isSteady: false } : status;
+}
+
+interface Sender extends Pick<Probe, "live" | "close"> {
   readonly hasOpened: () => boolean;
   /** Sends the next operation. */
   readonly send: (as: "probe" | "load" | "held back", ended: (ending: Ending) => void) => void;
 }
 
-function openSender({ seat, connections, choose }: ProbeOptions): Sender {
+function openSender({ seat, connections, choose }: ProbeOptions, open: OpenWrites | null): Sender {
   const live = createAgedQueue<string>();
   const slots = createSlotPool(seat.recorder);
   let hasOpened = false;
@@ -149,14 +160,19 @@ function openSender({ seat, connections, choose }: ProbeOptions): Sender {
   const sessions = Array.from({ length: connections }, () => seat.dial({ opened }));
   const send: Sender["send"] = (as, ended) => {
     const choice = choose(slot);
-    const session = as === "held back" ? HELD_BACK : nextOpen(sessions, slot);
+    const own = as === "held back" ? HELD_BACK : nextOpen(sessions, slot);
+    const session = as === "probe" && own !== null ? (open?.through(own) ?? own) : own;
     slot += 1;
     slots.start(as === "load" ? { ...choice, role: as } : choice, session, (ending) => {
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
       ended(ending);
     });
   };
-  return { live, sessions, hasOpened: () => hasOpened, send };
+  const close = (): void => {
+    open?.close();
+    for (const session of sessions) session.close();
+  };
+  return { live, hasOpened: () => hasOpened, send, close };
 }
 
 function nextOpen(sessions: readonly SystemSession[], turn: number): SystemSession | null {

@@ -41,7 +41,7 @@ interface Sample {
 const latencyOf = ({ sentAt, endedAt }: Sample): Micros => (endedAt ?? sentAt) - sentAt;
 
 /** How many probes show that service is steady. */
-function windowSize(periodUs: number): number {
+export function windowSize(periodUs: number): number {
   return Math.min(WINDOW.max, Math.max(WINDOW.min, Math.ceil(WINDOW.us / periodUs)));
 }
 

@@ -329,7 +329,7 @@ export class RunningLoad implements Workload {
     return { ...place, target: this.#requestsAt(place)?.endpoint(place.target) ?? place.target };
   }
 
-  #startProbe(place: ClientPlace<Endpoint>, { periodUs, timeoutMs }: ProbePace): Probing {
+  #startProbe(place: ClientPlace<Endpoint>, { timeoutMs, ...timetable }: ProbePace): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
     const { firstProbeKey = 0 } = spec;
     const requests = this.#requestsAt(place);
@@ -341,7 +341,7 @@ export class RunningLoad implements Workload {
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,
-      periodUs,
+      ...timetable,
       burst: spec.burst,
       crowdTimeoutUs: operations.includes("write") || requests ? timeoutUs : undefined,
       backlog: traitsOf(spec.workload).replacesProbe

@@ -27,7 +27,8 @@ export class GuestClock {
     const report = this.#report;
     this.#report = null;
     if (report !== null)
-      this.#shownMs = report.shownMs + Math.max(0, stoppedAtMs - Math.max(report.atMs, resumedAtMs));
+      this.#shownMs =
+        report.shownMs + Math.max(0, stoppedAtMs - Math.max(report.atMs, resumedAtMs));
     else this.#shownMs = (this.#shownMs ?? resumedAtMs) + stoppedAtMs - resumedAtMs;
     return this.#shownMs;
   }

@@ -108,7 +108,7 @@ function figureChart(all: Curves, figure: Figure): Html {
   );
   const finite = runs.filter(({ y }) => Number.isFinite(y));
   const endless = runs.filter(({ y }) => !Number.isFinite(y));
-  const heading = html`<h3>${titleOf(figure)}${figure.unit === "ms" && describeEmulation(all)}</h3>`;
+  const heading = html`<h3>${titleOf(figure)}${figure.unit === "ms" && !figure.isReal && describeEmulation(all)}</h3>`;
   if (finite.length === 0) {
     const why =
       runs.length === 0 ? "Not measured." : `In every run: ${amountText(Infinity, figure)}.`;

@@ -158,7 +158,12 @@ function headline(view: SummaryView): Content {
   const banner = (fact: Fact): Html =>
     callout(fact.tone ?? "unknown", fact.label, withLines(factText(fact)));
   return [
-    cards([worst?.downtime ?? unknown("downtime", "not measured"), ...figures, ...worstLatency]),
+    cards([
+      ...(worst?.shares ?? []),
+      worst?.downtime ?? unknown("downtime", "not measured"),
+      ...figures,
+      ...worstLatency,
+    ]),
     problems.map(banner),
     quoteList(view.quotes),
     view.tested.map((fact) =>

@@ -8,7 +8,9 @@ import {
   type ExperimentCell,
   FIGURES,
   type Figure,
-  LEVEL_FIGURES,
+  hasPairTime,
+  levelCountsOf,
+  PAIR_TIME,
   type Spread,
   spreadOf,
   spreadText,
@@ -125,18 +127,23 @@ export function whatChanged(experiment: Experiment): string {
   return `${subject} ${LIST.format(parts)}${rest}.`;
 }
 
-function describeLevels({ cells }: Experiment): string {
+function describeLevels(experiment: Experiment): string {
+  const { cells } = experiment;
   const byLevel = groupBy(
     cells.flatMap(({ runs }) => runs),
     ({ level }) => String(level),
   );
   const sentences = [...byLevel].map(([level, runs]) => {
-    const totals = LEVEL_FIGURES.map((figure) => {
-      const total = spreadText({ settings: [], verdict: "pass", runs }, figure);
+    const cell = { settings: [], verdict: "pass", runs } as const;
+    const totals = levelCountsOf(experiment).map((figure) => {
+      const total = spreadText(cell, figure);
       if (total === "-") return `no count of ${figure.label}`;
       return `${total} ${total === "1" ? figure.label.slice(0, -1) : figure.label}`;
     });
-    return `Level ${level} had ${LIST.format(totals)}.`;
+    const pairMs = hasPairTime(experiment) ? spreadOf(cell, PAIR_TIME)?.median : undefined;
+    const isMeasured = pairMs !== undefined && Number.isFinite(pairMs);
+    const time = isMeasured ? `; the pair was down for ${amountText(pairMs, PAIR_TIME)} ms` : "";
+    return `Level ${level} had ${LIST.format(totals)}${time}.`;
   });
   return sentences.join(" ");
 }

@@ -9,7 +9,7 @@ import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { VariedSetting } from "../../harness/record/variation.ts";
 import { figuresOf, hasCaveat, type RunFigures } from "./figures.ts";
 import { counted, whole } from "./format.ts";
-import { groupBy, known, sum } from "./lists.ts";
+import { groupBy, known, largest, sum } from "./lists.ts";
 import type { NamedRun } from "./series.ts";
 
 export interface Figure {
@@ -20,6 +20,8 @@ export interface Figure {
   readonly unit?: "ms" | "blocks" | "times" | "requests";
   /** Stands for an infinite value. */
   readonly endless?: string;
+  /** No emulator has a part in it. */
+  readonly isReal?: true;
   /** Tables show only its median. */
   readonly hasNoRange?: true;
   /** It mostly changes with that other figure, which then leads the sentence. */
@@ -29,21 +31,54 @@ export interface Figure {
 
 const LOST_WRITES: Figure = { label: "lost writes", short: "lost", of: (run) => run.lostWrites };
 
+const HALF_DONE: Figure = {
+  label: "half-done writes",
+  short: "half-done",
+  of: (_figures, run) => run.halfDoneWrites ?? null,
+};
+
 /** What a level of protection spares the clients. Unlike times, these need no real server. */
-export const LEVEL_FIGURES: readonly Figure[] = [
+const LEVEL_COUNTS: readonly Figure[] = [
+  LOST_WRITES,
   {
     label: "failed requests",
     short: "failed",
     of: (_figures, { operations, recovery }) =>
       recovery.length === 0 ? null : operations.fail + operations.info,
   },
+  HALF_DONE,
   {
     label: "reset connections",
     short: "reset",
     of: (_figures, { system }) => system?.guest?.resetConnections ?? null,
   },
-  LOST_WRITES,
 ];
+
+/** Without an emulator, it is the whole downtime. */
+export const PAIR_TIME: Figure = {
+  label: "the pair's own downtime",
+  short: "pair",
+  unit: "ms",
+  endless: "no end",
+  isReal: true,
+  of({ downtimeMs }, { recovery, system }) {
+    if (downtimeMs === Infinity || system?.guest?.isEmulated !== true) return downtimeMs;
+    return largest(recovery.map(({ pairMs = null }) => pairMs));
+  },
+};
+
+/** Half-done writes show only in a request file with several reads. */
+export function levelCountsOf({ cells }: Experiment): readonly Figure[] {
+  const hasReads = cells.some((cell) => spreadOf(cell, HALF_DONE) !== null);
+  return LEVEL_COUNTS.filter((figure) => hasReads || figure !== HALF_DONE);
+}
+
+/** A VM image does not report how busy it is, so its downtime cannot be divided. */
+export function hasPairTime({ cells }: Experiment): boolean {
+  return cells.some(({ runs }) =>
+    runs.some(({ recovery }) => recovery.some(({ pairMs }) => pairMs !== undefined)),
+  );
+}
 
 export const FIGURES: readonly Figure[] = [
   {
@@ -223,7 +258,7 @@ export function spreadTexts(
   const [middle, min, max] = [spread.median, spread.min, spread.max].map((value) =>
     amountText(value, figure),
   );
-  const emulated = figure.unit === "ms" && isEmulated(cell) ? "*" : "";
+  const emulated = figure.unit === "ms" && !figure.isReal && isEmulated(cell) ? "*" : "";
   return [middle + emulated + mark, min === max || figure.hasNoRange ? "" : `${min}–${max}`];
 }
 
@@ -240,7 +275,9 @@ export function passedText({ runs }: ExperimentCell): string {
 /** The downtime, counts above 0, and whatever differs between cells. A note has the others. */
 export function shownFigures(experiment: Experiment): readonly Figure[] {
   const { cells } = experiment;
-  const leading = comparesLevels(experiment) ? LEVEL_FIGURES : [];
+  const leading = comparesLevels(experiment)
+    ? [...levelCountsOf(experiment), ...(hasPairTime(experiment) ? [PAIR_TIME] : [])]
+    : [];
   const others = FIGURES.filter(({ short }) => leading.every((figure) => figure.short !== short));
   const telling = others.filter(
     (figure) =>
@@ -290,6 +327,8 @@ export function experimentNotes(experiment: Experiment): readonly string[] {
   const rates = new Set(runs.flatMap(({ rate }) => rate ?? []));
   return [
     cells.some(isEmulated) && '"*": emulated, and so not the time of a real server.',
+    shownFigures(experiment).includes(PAIR_TIME) &&
+      '"pair": the downtime until the VM ran again, or all of it where nothing is emulated.',
     preElectionNote(experiment),
     constantsNote(experiment),
     comparesLevels(experiment) && "Failed requests and reset connections are totals of whole runs.",

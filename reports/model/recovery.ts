@@ -20,6 +20,8 @@ const SITES: ReadonlyMap<string, string> = new Map([
 
 export interface RecoveryView {
   readonly fault: string;
+  /** The parts of `downtime` that stand before it. Empty unless an emulator had one. */
+  readonly shares: readonly Fact[];
   readonly downtime: Fact;
   /** Empty if no failover took place. */
   readonly stages: readonly Stage[];
@@ -39,9 +41,11 @@ export function recoveryView(
   const stages = stagesOf(entry, time);
   return {
     fault: `${faultLabel(entry.fault, entry.target, isStack)}${site}${vm}`,
+    shares: sharesOf(entry, time),
     downtime: downtime(entry, time),
     stages,
     facts: [
+      ...sharesOf(entry, time),
       downtime(entry, time),
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
       ...applicationFacts(entry, time),
@@ -50,6 +54,21 @@ export function recoveryView(
       ...minor(latencies(entry, isCold, time)),
     ],
   };
+}
+
+function sharesOf({ pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): readonly Fact[] {
+  if (pairMs === undefined) return [];
+  return [
+    { label: "pair's time", value: time(pairMs, 1), detail: "until the VM ran again" },
+    { label: "emulator", value: time(emulatorMs, 1), detail: "warm-up; a real server has none" },
+  ];
+}
+
+/** What the downtime is the sum of. */
+function sumText({ measuredMs, pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): string {
+  if (pairMs === undefined || measuredMs === null) return "";
+  const restMs = measuredMs - pairMs - emulatorMs;
+  return restMs < 1 ? "; their sum" : `; their sum, and ${time(restMs, 1)} with an idle VM`;
 }
 
 function applicationFacts(entry: Recovery, time: TimeFormat): readonly Fact[] {
@@ -116,10 +135,8 @@ export function worstLatency(
   return [{ label: "write latency", value: time(worst.during.p99), detail: parts.join("; ") }];
 }
 
-function downtime(
-  { interruptionMs, measuredMs, resolutionMs, silentMs, brokenRule }: Recovery,
-  time: TimeFormat,
-): Fact {
+function downtime(entry: Recovery, time: TimeFormat): Fact {
+  const { interruptionMs, measuredMs, resolutionMs, silentMs, brokenRule } = entry;
   const label = "downtime";
   const silence =
     silentMs === undefined
@@ -129,7 +146,7 @@ function downtime(
   if (measuredMs === null) return unknown(label, `no recovery was observed${silence}`);
   const error = `± ${time(resolutionMs ?? 0, 1)}`;
   if (interruptionMs !== null)
-    return { label, value: time(measuredMs, resolutionMs), detail: error };
+    return { label, value: time(measuredMs, resolutionMs), detail: error + sumText(entry, time) };
   const why = silence || "; the client process ran too late for a precise figure";
   return unknown(label, `measured ${time(measuredMs, resolutionMs)} ${error}${why}`);
 }

@@ -32,8 +32,11 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const among = isCut && worst !== null ? `, the worst of ${recoveries.length}` : "";
   // The problems already state each gate (a limit on a figure) that failed.
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
-  const downtime = (worst ?? recoveries[0])?.downtime;
-  const figures = [...(downtime === undefined ? [] : [downtime]), ...view.glance];
+  const first = worst ?? recoveries[0];
+  const figures = [
+    ...(first === undefined ? [] : [...first.shares, first.downtime]),
+    ...view.glance,
+  ];
   const faults = isCut && worst !== null ? [worst] : recoveries;
   // With one fault, the first figures have its downtime, and may have its replies.
   const isRepeated = ({ label, value }: Fact): boolean =>

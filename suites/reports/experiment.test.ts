@@ -9,6 +9,7 @@ import type { RunEntry, RunSummary } from "../../reports/ci/summary.ts";
 import { renderReport } from "../../reports/html/report.ts";
 import { whatChanged } from "../../reports/model/curves.ts";
 import { experimentsOf } from "../../reports/model/experiment.ts";
+import { renderVerdict } from "../../reports/text/line.ts";
 import { renderSummary } from "../../reports/text/results.ts";
 import { entry } from "../chaos/uses/ci/entries.ts";
 
@@ -178,4 +179,30 @@ await t.test("the page marks emulated times, in its conclusion and its charts", 
   t.match(pageWith(true), "<h3>Downtime (ms), emulated at Level 3</h3>");
   t.match(pageWith(true), "<h3>Failed requests</h3>");
   t.notMatch(pageWith(false), "emulated");
+});
+
+await t.test("a comparison of levels leads with what carries over to real servers", async (t) => {
+  const runs = [2, 3].flatMap((level) => {
+    const guest = { isEmulated: level === 3, resetConnections: 3 - level };
+    const setting = { name: "level", text: String(level), value: level };
+    const changes = { level, halfDoneWrites: 6 - 2 * level, system: { name: "pair", guest } };
+    return cell([setting], [1_000 * level], changes).map((run) => {
+      const shares = level === 3 ? { pairMs: 800, emulatorMs: 2_100 } : {};
+      const recovery = run.verdict.recovery.map((one) => ({ ...one, ...shares }));
+      return { ...run, verdict: { ...run.verdict, recovery } };
+    });
+  });
+  const text = renderSummary(summaryOf(runs), SCREEN);
+  t.match(text, /lost +failed +half-done +reset +pair +downtime/);
+  t.match(text, /\n2 .* 2 +1 +2000 +2000 .*\n3 .* 0 +0 +800 +3000\* /);
+  t.match(
+    sentenceOf(runs),
+    /2 half-done writes and 1 reset connection; the pair was down for 2,000 ms/,
+  );
+  const [mirrored, checkpointed] = runs.map(({ verdict }) => renderVerdict(verdict, SCREEN));
+  t.match(
+    checkpointed,
+    /pair's time +800\.0 ms .*\n +emulator +2,100\.0 ms .*\n +downtime +3,000.*their sum, and 100/,
+  );
+  t.notMatch(mirrored, "pair's time");
 });

@@ -202,6 +202,17 @@ export const EXCUSE_TABLE: readonly Row[] = [
     words: () => "the clients were at the lost site; place them at the other with clients.sites",
   },
   {
+    cause: "overrun",
+    meaning: "An emulated VM answered every write, but too slowly for the rate",
+    todo: "Use the `--rate` that it names",
+    concerns: RECOVERY,
+    checks: ["steadiness"],
+    code: "starved",
+    covers: always,
+    words: (rate) =>
+      `the emulated VM answered every write, but did not catch up with the load. Try --rate ${rate}`,
+  },
+  {
     cause: "emulation",
     meaning:
       "Requests waited for an emulated VM while it [reported that it was busy](protected-service.md#the-emulator-and-the-verdict)",

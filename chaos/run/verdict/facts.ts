@@ -10,6 +10,7 @@ import {
   type AcknowledgedWrite,
   checkWrites,
 } from "../../../harness/check/durability/read-back.ts";
+import { halfDoneIn } from "../../../harness/check/durability/request-file.ts";
 import { healedAt } from "../../../harness/check/events.ts";
 import {
   type AnyOperation,
@@ -18,9 +19,11 @@ import {
   isKeyValue,
   type Operation,
 } from "../../../harness/check/operations.ts";
+import { sharesOfDowntime } from "../../../harness/check/owners/emulator-time.ts";
+import { timelineOf } from "../../../harness/check/owners/owners.ts";
 import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
-import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
+import { checkRecovery, type RecoveryOptions } from "../../../harness/check/recovery/recovery.ts";
 import type { RunFacts } from "../../../harness/check/registry.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
@@ -98,6 +101,7 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
         countsCutOff: usesServices(plan.bed),
         hasOwnRequests: evidence.setup.hasApplication,
         areSeparate: plan.failovers !== undefined,
+        sharesOf: sharesMeter(evidence),
         isServiceRequired: plan.budget === "inside" && !evidence.isBeyondPromises,
       },
     ),
@@ -125,6 +129,7 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
       operations: countOperations(all),
       divergence: divergenceOf(evidence),
       ...ownCallsIn(evidence),
+      ...halfDoneIn(operations),
       ...(intendedOutage === undefined ? {} : { intendedOutage }),
       ...(overload === null ? {} : { overload }),
       ...(timed && {
@@ -134,6 +139,12 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
       }),
     },
   };
+}
+
+function sharesMeter(evidence: Evidence): RecoveryOptions["sharesOf"] {
+  if (!evidence.setup.isEmulated) return undefined;
+  const timeline = timelineOf(evidence);
+  return (period, downtimeUs) => sharesOfDowntime(timeline, period, downtimeUs);
 }
 
 /** A history that cannot be read has no operations, and a check that says why. */

@@ -4,6 +4,7 @@ import { isAboutOutage } from "../../../harness/check/concerns.ts";
 import { faultsOf } from "../../../harness/check/events.ts";
 import type { Span, Timeline } from "../../../harness/check/owners/owners.ts";
 import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
+import { withSkippedSlots } from "../../../harness/check/recovery/held-slots.ts";
 import { PROBE_DEADLINE_US } from "../../../harness/check/recovery/latency.ts";
 import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
@@ -119,8 +120,11 @@ function missesOfGate(
 }
 
 /** The waits of the probe's operations that were sent in this period, in order. */
-function waitsIn(period: Gap, { operations = [] }: Measured): (Gap & { readonly isOk: boolean })[] {
-  return operations
+function waitsIn(
+  period: Gap,
+  { operations = [], plan }: Measured,
+): (Gap & { readonly isOk: boolean })[] {
+  return withSkippedSlots(operations, 1_000 * plan.workload.probePeriodMs)
     .filter(
       ({ role, invokedAt }) =>
         role === "probe" && invokedAt >= period.from && invokedAt <= period.to,

@@ -6,6 +6,7 @@
 import type { RawResult } from "../../../harness/check/checker.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { byTime } from "../../../harness/check/recovery/gaps.ts";
+import { sentAtOf } from "../../../harness/check/recovery/held-slots.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
@@ -83,7 +84,7 @@ export function checkUnfinishedWrites(
   if (plan.swarm || plan.failovers !== undefined) return [];
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
   const writes = operations.filter(({ f }) => f === "write" || f === "append" || f === "delete");
-  const during = byTime(writes, ({ invokedAt }) => invokedAt, closedAt);
+  const during = byTime(writes, sentAtOf, closedAt);
   return aimed.map(({ step, target, at }) => {
     const count = during(at, at).filter((write) => closedAt(write) > at).length;
     const why = `${counted(count, "write was", "writes were")} in flight at ${nameOfStep(step)} of ${target}`;

@@ -12,15 +12,23 @@ import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "atomicity";
 
+function isUsable({ by, isLeftOut }: ReadDescription): boolean {
+  return by !== "reply" && !isLeftOut;
+}
+
+export function canShowHalfDone(reads: readonly ReadDescription[]): boolean {
+  const usable = reads.filter(isUsable);
+  return usable.length >= 2 && !usable.every(({ isEarly }) => isEarly);
+}
+
 /** @param reads not empty */
 export function checkAtomicity(
   writes: readonly TracedWrite[],
   reads: readonly ReadDescription[],
   faults: readonly FaultSpan[],
 ): CheckResult {
-  const usable = reads.filter(({ by, isLeftOut }) => by !== "reply" && !isLeftOut);
-  if (usable.length < 2 || usable.every(({ isEarly }) => isEarly))
-    return notJudged(name, adviceOn(reads, usable.length));
+  const usable = reads.filter(isUsable);
+  if (!canShowHalfDone(reads)) return notJudged(name, adviceOn(reads, usable.length));
   const open = writes.filter(({ isAcknowledged }) => !isAcknowledged);
   const withFate = (wanted: Fate): readonly TracedWrite[] =>
     open.filter(({ fate }) => fate === wanted);

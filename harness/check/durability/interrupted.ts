@@ -2,6 +2,7 @@
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { type FaultInstant, faultsOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
+import { sentAtOf } from "../recovery/held-slots.ts";
 import { type Fate, type TracedWrite, traceWrites } from "./fates.ts";
 
 export interface InterruptedWrite extends Pick<TracedWrite, "id" | "shownBy" | "missedBy"> {
@@ -66,11 +67,12 @@ function interruptionsOf(
   spans: readonly FaultSpan[],
 ): ReadonlyMap<number, number> {
   const found = new Map<number, number>();
-  for (const { op, invokedAt, end, abandonedAt = Number.POSITIVE_INFINITY } of attempts) {
+  for (const attempt of attempts) {
+    const { op, end, abandonedAt = Number.POSITIVE_INFINITY } = attempt;
     const endedAt = end.kind === "info" ? abandonedAt : end.at;
     for (let index = lastBefore(spans, endedAt); index >= 0; index -= 1) {
       const to = spans[index]?.to ?? 0;
-      if (to < invokedAt) break;
+      if (to < sentAtOf(attempt)) break;
       // An acknowledgement during the injecting call may have come before the fault.
       if ((end.kind === "info" || endedAt > to) && !found.has(index)) found.set(index, op);
     }

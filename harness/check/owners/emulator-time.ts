@@ -7,7 +7,8 @@
 import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
-import { byTime, type Gap, lengthOf } from "../recovery/gaps.ts";
+import { byTime, type Gap, joined, lengthOf } from "../recovery/gaps.ts";
+import { sentAtOf } from "../recovery/held-slots.ts";
 import { outside } from "../recovery/pauses.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
@@ -27,6 +28,9 @@ const OVERLOADED = /\b(429|503)\b/;
  * after three periods, so a longer silence does not count as work.
  */
 const REPORT_LIFE_US = 6_000_000;
+
+/** The fewest that show that service is steady (harness/workload/steadiness.ts). */
+const LAST_WRITES = 5;
 
 type SpansOf = (cause: "guest" | "failover" | "emulation") => readonly Stretch[];
 
@@ -58,17 +62,6 @@ function within<Piece extends Gap>(pieces: readonly Piece[], period: Gap): Piece
 
 function totalOf(pieces: readonly Stretch[]): Micros {
   return pieces.reduce((sum, piece) => sum + (piece.share ?? 1) * lengthOf(piece), 0);
-}
-
-/** Joins those that overlap. */
-function joined(gaps: readonly Gap[]): readonly Gap[] {
-  const all: { from: Micros; to: Micros }[] = [];
-  for (const { from, to } of gaps.toSorted((left, right) => left.from - right.from)) {
-    const last = all.at(-1);
-    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
-    else all.push({ from, to });
-  }
-  return all;
 }
 
 /**
@@ -133,6 +126,39 @@ export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly St
   return [...new Set([...late, ...failed.filter(isAfterLate)])];
 }
 
+/**
+ * The end of a run in which the application answered every write, but too slowly for the timetable.
+ * The probe then skips slots, and cannot tell what more open writes would have got. The detail is a
+ * rate that leaves the application room.
+ */
+export function overrunIn({ operations = [], watchedTo }: TimedRecord): readonly Stretch[] {
+  const last = operations
+    .filter(({ role, invokedAt }) => role === "probe" && invokedAt <= (watchedTo ?? 0))
+    .slice(-LAST_WRITES);
+  const ends = last.flatMap(({ end, details }) =>
+    end.kind === "ok" && details?.heldUs !== undefined ? end.at : [],
+  );
+  if (last[0] === undefined || ends.length < LAST_WRITES) return [];
+  const period = { from: sentAtOf(last[0]), to: Math.max(...ends) };
+  const halfRate = (1_000_000 * LAST_WRITES) / lengthOf(period) / 2;
+  const rate = halfRate < 1 ? Math.max(1, Math.floor(10 * halfRate)) / 10 : Math.floor(halfRate);
+  return [{ ...period, detail: String(rate) }];
+}
+
+/**
+ * Divides a downtime, given the period from its fault to its end. The pair's part is the time in which no VM could have
+ * served. A wait that began later has queued behind that outage, so it includes that part too.
+ */
+export function sharesOfDowntime(
+  of: SpansOf,
+  period: Gap,
+  downtimeUs: Micros,
+): { readonly pairMs: number; readonly emulatorMs: number } {
+  const pairUs = Math.min(downtimeUs, lengthOf(period) - totalOf(within(guestTimeOf(of), period)));
+  const emulatorUs = Math.min(downtimeUs - pairUs, totalOf(within(of("emulation"), period)));
+  return { pairMs: pairUs / 1_000, emulatorMs: Math.round(emulatorUs) / 1_000 };
+}
+
 /** In the order of their ends. */
 function waitsIn(lines: readonly HistoryLine[]): readonly Wait[] {
   const sent = new Map<number, { readonly at: Micros; readonly role: string }>();
@@ -140,7 +166,9 @@ function waitsIn(lines: readonly HistoryLine[]): readonly Wait[] {
   for (const line of lines) {
     if (!("op" in line)) continue;
     const error = "error" in line ? line.error : undefined;
-    const { at: from = line.at, role } = sent.get(line.op) ?? {};
+    const { at: invokedAt = line.at, role } = sent.get(line.op) ?? {};
+    // A write that was held back has not waited for the VM, and its error may be a prompt one.
+    const from = sentAtOf({ ...line, invokedAt });
     if (line.type === "invoke") sent.set(line.op, line);
     else waits.push({ from, to: line.at, error, role });
   }

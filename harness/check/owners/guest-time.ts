@@ -5,10 +5,10 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, guestHostOf, nameOf } from "../events.ts";
+import { faultsOf, guestHostOf, isAnnouncement, nameOf } from "../events.ts";
 import { guestStarts } from "../native/guest-starts.ts";
 import { solePeriods, unbroken } from "../pair/sole-periods.ts";
-import type { Gap } from "../recovery/gaps.ts";
+import { type Gap, joined } from "../recovery/gaps.ts";
 
 export interface GuestState {
   readonly host: string;
@@ -122,8 +122,24 @@ export function guestStateAt(events: readonly RunEvent[], at: Micros): GuestStat
     .find((state) => guests.isUpToGuest(state, { hasApplication: true }));
 }
 
-/** From a fault until a host may go on alone. An active host holds its guest's replies meanwhile. */
+/**
+ * From a fault until a host may go on alone, or until a VM runs again from its checkpoint. An active
+ * host holds its guest's replies meanwhile.
+ */
 export function failoversIn(events: readonly RunEvent[]): readonly Gap[] {
+  return joined([...untilAlone(events), ...untilResumed(events)]);
+}
+
+/** A host announces such a VM before QEMU has loaded it. */
+function untilResumed(events: readonly RunEvent[]): readonly Gap[] {
+  const announcements = events.filter(isAnnouncement);
+  return eventsNamed(events, "guest-resumed").flatMap(({ source, at: to }) => {
+    const last = announcements.findLast(({ at }) => at <= to);
+    return last?.source === source ? { from: last.at, to } : [];
+  });
+}
+
+function untilAlone(events: readonly RunEvent[]): readonly Gap[] {
   const faults = faultsOf(events);
   return unbroken(solePeriods(events)).flatMap(({ from: to }, index, periods) => {
     const pairedAt = periods[index - 1]?.until ?? 0;

@@ -4,7 +4,7 @@
  * chaos/run/verdict/excuses.ts says what each cause excuses.
  */
 import * as disturbances from "./disturbances.ts";
-import { backlogFailuresIn, emulatorTimeIn } from "./emulator-time.ts";
+import { backlogFailuresIn, emulatorTimeIn, overrunIn } from "./emulator-time.ts";
 import { failoversIn, guestSpansIn } from "./guest-time.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
@@ -35,6 +35,7 @@ const CAUSES = {
   "stranded-clients": { owner: "harness", find: disturbances.strandedIn },
   emulation: { owner: "emulator", find: emulatorTimeIn },
   backlog: { owner: "emulator", find: backlogFailuresIn },
+  overrun: { owner: "emulator", find: overrunIn },
 } as const satisfies Record<string, Finder>;
 
 interface Finder {

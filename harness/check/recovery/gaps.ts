@@ -93,3 +93,14 @@ export function longestOf<Own extends Gap>(gaps: readonly Own[]): Own | null {
 export function lengthOf(gap: Gap): number {
   return gap.to - gap.from;
 }
+
+/** Joins those that overlap. */
+export function joined(gaps: readonly Gap[]): readonly Gap[] {
+  const all: { from: Micros; to: Micros }[] = [];
+  for (const { from, to } of gaps.toSorted((left, right) => left.from - right.from)) {
+    const last = all.at(-1);
+    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
+    else all.push({ from, to });
+  }
+  return all;
+}

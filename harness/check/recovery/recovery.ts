@@ -18,6 +18,7 @@ import { applicationMeter } from "./application.ts";
 import { hasServicesInFront, rebootsIn, ruleBrokenByReply } from "./boots.ts";
 import { downtimeOf, tallyOf } from "./downtime.ts";
 import { byTime, type During, type Gap, lengthOf } from "./gaps.ts";
+import { withSkippedSlots } from "./held-slots.ts";
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { allowForPauses } from "./pauses.ts";
 import { type FaultEffect, type RedundancyFigures, redundancyMeter } from "./redundancy.ts";
@@ -31,6 +32,8 @@ import {
   type SiteProbe,
 } from "./site-probes.ts";
 import { NO_STAGES, recoveryEvents, ruleBrokenByStages, stagesOf } from "./stages.ts";
+
+type Shares = Pick<Recovery, "pairMs" | "emulatorMs">;
 
 export interface RecoveryOptions {
   /** End of the measurement. If null, it ends with the last probe. */
@@ -47,6 +50,8 @@ export interface RecoveryOptions {
   readonly hasOwnRequests?: boolean;
   /** Each fault was injected after the recovery from the one before, so they share no gap. */
   readonly areSeparate?: boolean;
+  /** Divides a downtime among its owners, given the period from its fault to its end. */
+  readonly sharesOf?: ((period: Gap, downtimeUs: Micros) => Shares) | undefined;
   /** Default: each fault is one failure, which lasts until it is healed. */
   readonly effectOf?: (fault: FaultInstant) => FaultEffect;
 }
@@ -95,6 +100,7 @@ export function checkRecovery(
   };
   const shared = {
     period,
+    sharesOf: options.sharesOf,
     events: byTime(recoveryEvents(events), ({ at }) => at),
     lags: byTime(
       lines.filter((line) => line.type === "lag"),
@@ -149,7 +155,7 @@ function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summ
   );
 }
 
-interface Observed extends Probed {
+interface Observed extends Probed, Pick<RecoveryOptions, "sharesOf"> {
   readonly period: number;
   readonly lags: During<Lag>;
   readonly events: During<RunEvent>;
@@ -194,6 +200,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     measuredMs,
     resolutionMs,
     ...silence,
+    ...observed.sharesOf?.({ from: fault.at, to: longest.to }, lengthOf(longest)),
     stages,
     ...redundancy,
     otherGaps: observed.gaps
@@ -217,11 +224,11 @@ function availabilityOf(
   probes: readonly SiteProbe[],
   from: Micros | undefined,
   to: Micros,
-  { countsCutOff = false }: RecoveryOptions,
+  { countsCutOff = false, probePeriodUs = 0 }: RecoveryOptions,
 ): number | null {
   if (from === undefined) return null;
   const slots = probes.flatMap(({ sent, givenUp }) =>
-    sent.filter(({ op, invokedAt, end }) => {
+    withSkippedSlots(sent, probePeriodUs).filter(({ op, invokedAt, end }) => {
       const endedAt = end.kind === "info" ? (givenUp.get(op) ?? 0) : end.at;
       return invokedAt >= from
         ? invokedAt <= to

@@ -27,7 +27,8 @@ import { escapeControls } from "../../support/input/escape.ts";
 const EMULATED =
   "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
 const CHECKPOINTED =
-  "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint. The guest's clock stops during each one.";
+  "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint.";
+const CLOCK_STOPS = " The guest's clock stops during each one.";
 const FUSE2FS_NOTE =
   "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
 
@@ -61,7 +62,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...describeDataOutside(events),
       ...describeVm(events),
       ...(guest.mount === "tcg" ? [EMULATED] : []),
-      ...(guest.isCheckpointed === true ? [CHECKPOINTED] : []),
+      ...(guest.isCheckpointed === true ? [describeCheckpoints(events)] : []),
     ],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
     guest: { isEmulated: guest.mount === "tcg", resetConnections: resetsIn(events) },
@@ -96,6 +97,11 @@ function describeWritesAtRisk(
     return rebootAt !== undefined && !writeBacks.some(({ at }) => at > ackedAt && at < rebootAt);
   }).length;
   return [`Of the writes that were read back, ${grouped(before)} had to survive a reboot.`];
+}
+
+/** Only a compose guest corrects its clock. The figure `guestClockLagMs` is that of either. */
+function describeCheckpoints(events: SystemRecord["events"]): string {
+  return CHECKPOINTED + (eventsNamed(events, "guest-member").length > 0 ? "" : CLOCK_STOPS);
 }
 
 function describeDataOutside(events: SystemRecord["events"]): readonly string[] {

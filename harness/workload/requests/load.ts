@@ -47,6 +47,7 @@ export interface RequestSetting {
   readonly prefix?: string;
   readonly options?: WorkloadOptions | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly warmsEmulator?: boolean | undefined;
   readonly earlierSetup?: SetupRecord | undefined;
 }
 
@@ -102,6 +103,8 @@ export class RequestLoad {
       recorder,
       choiceOf: (id) => this.#choiceOf(id),
       onAcknowledged: () => {
+        // Under an emulator, a read must not add to the writes that wait.
+        if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();
       },
     });
@@ -126,10 +129,12 @@ export class RequestLoad {
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }
-    const { target } = this.#setting;
+    const { target, warmsEmulator } = this.#setting;
     if (target.deployment?.startCopy !== undefined) return;
+    // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
+    const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
     for (const read of known.application.reads.filter(({ by }) => by === "listing")) {
-      const reader = this.#readerOf(known.application, target, WATCH_TIMEOUT_MS);
+      const reader = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(reader, read));
     }
   }
@@ -231,6 +236,7 @@ export class RequestLoad {
     return {
       application,
       via,
+      isEmulated: this.#setting.warmsEmulator === true,
       // A `drainMs` set by the user may mean a slow pipeline, so it also applies without a fault.
       lagMs: this.#drainMs === DRAIN_MS ? LAG_MS : this.#drainMs,
       now: () => clock.now() / 1_000,

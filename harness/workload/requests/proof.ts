@@ -11,12 +11,14 @@ import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { formTargetOf, locationsLike } from "./redirects.ts";
 import type { Read } from "./request.ts";
-import { inParallel, RETRY_MS, type Reader, Search, shapeOf } from "./search.ts";
+import { IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search, shapeOf } from "./search.ts";
 import { refusal } from "./transcript.ts";
 import { render } from "./variables.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
 const BURST = 100;
+/** Under an emulator the burst ends after this long, and the read-back looks for the rest. */
+const EMULATED_BURST_MS = 3_000;
 /** A 4xx is rarely a sign of an application that is still starting. */
 const REFUSED_FOR_MS = 2_000;
 
@@ -48,9 +50,12 @@ export async function firstWrite(
 export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
   const { application, via } = reader;
   const { writes, reads } = application.file;
+  const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
+  onSlowStep?.("sending the first requests to the cold VM");
   const first = await firstWrite(reader, readyMs, onProgress);
   const [main] = reads;
   if (main === undefined || first === null) return;
+  onSlowStep?.("testing that the reads find the writes");
   const write = await proveRead(reader, main, first, readyMs);
   if (write === null) return;
   application.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
@@ -188,10 +193,13 @@ async function proveListing(reader: Reader, read: Read, readyMs: number): Promis
   const { application, via } = reader;
   // The count of rows must come from at least one write, even if a rate limit refuses the others.
   const writes = [(await firstWrite(reader, readyMs)) ?? []].flat();
-  await inParallel(Array.from({ length: BURST }, nextId), async (id) => {
-    const write = await application.write(via, id);
-    if (write.failure === null) writes.push(write);
-  });
+  const isEmulated = reader.isEmulated === true;
+  const endsAt = isEmulated ? reader.now() + EMULATED_BURST_MS : Number.POSITIVE_INFINITY;
+  const writeMore = async (id: number): Promise<void> => {
+    const write = reader.now() < endsAt ? await application.write(via, id) : null;
+    if (write?.failure === null) writes.push(write);
+  };
+  await inParallel(Array.from({ length: BURST }, nextId), writeMore, isEmulated ? 1 : IN_FLIGHT);
   const search = new Search(reader, read);
   await search.drain(writes, reader.lagMs);
   const counts = writes.flatMap(({ id }) => search.listing.counts.get(id) ?? []);

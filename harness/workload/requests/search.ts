@@ -15,6 +15,8 @@ export interface Reader {
   readonly via: HttpSender;
   /** How long a write may take to appear if no fault has hit it. */
   readonly lagMs: number;
+  /** The application is in an emulated VM, where requests are slow and a crowd is slower. */
+  readonly isEmulated?: boolean;
   /** Milliseconds. */
   now(): number;
   /** Ends early if the load is closed. */

@@ -28,10 +28,12 @@ await t.test("without fsync, only Level 3 keeps every write and connection", opt
   t.equal(mirrored?.verdict, "fail");
   t.equal(checkpointed?.verdict, "pass");
   t.strictSame(checkpointed?.system?.guest, { isEmulated: true, resetConnections: 0 });
+  const { pairMs = 0, measuredMs = 0 } = checkpointed?.recovery[0] ?? {};
+  t.ok(pairMs > 0 && pairMs <= Number(measuredMs), "the pair has its share of the downtime");
   t.match(
     out.replaceAll(/\s+/g, " "),
-    /Level 2 had [1-9]\d* failed requests?, [1-9]\d* reset connections?,? and [1-9]\d* lost writes\. Level 3 had \d+ failed requests?, 0 reset connections,? and 0 lost writes/,
+    /Level 2 had [1-9]\d* lost writes, [1-9]\d* failed requests?,.* and [1-9]\d* reset connections?; the pair was down for [\d,]+ ms\. Level 3 had 0 lost writes, 0 failed requests,.* and 0 reset connections; the pair/,
   );
-  t.match(out, /pass +failed +reset +lost +downtime.*\n.*\n2 [^*\n]+\n3 .*\d\*/);
+  t.match(out, /pass +lost +failed .*reset +pair.*\n.*\n2 [^*\n]+\n3 .*/);
   t.notMatch(allText(join(cwd, ".faultline")), /open-sesame/);
 });

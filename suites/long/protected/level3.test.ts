@@ -59,6 +59,13 @@ await t.test(
       const database = await (await patientClient(stack)).connect();
       const cache = connectOnce();
       const rows = [await cache.incr("count")];
+      const guestTimes: number[] = [];
+      const clockLagMs = async (): Promise<number> => {
+        const sentAt = Date.now();
+        const [seconds, micros] = await cache.time();
+        guestTimes.push(1_000 * Number(seconds) + Number(micros) / 1_000);
+        return sentAt - Number(guestTimes.at(-1));
+      };
       await database.query("BEGIN; INSERT INTO entries (id) VALUES (1)");
       for (const fault of ["kill", "kill", "stop", "migrate"]) {
         const active = await stack.redundant();
@@ -67,10 +74,17 @@ await t.test(
           : stack.compose(`${fault} host-${active}`));
         rows.push(await cache.incr("count"));
         await database.query("INSERT INTO entries (id) VALUES ($1)", [rows.at(-1)]);
+        t.ok((await clockLagMs()) < 2_000, `the guest's clock keeps up with ${fault}`);
         await stack.compose(`start host-${active}`);
         await eventually(async () => (await stack.redundant()) !== active);
         t.equal(rows.at(-1), rows.length, `both connections survive ${fault} of ${active}`);
       }
+      t.same(
+        guestTimes,
+        guestTimes.toSorted((left, right) => left - right),
+        "and only advances",
+      );
+      t.ok(Number(guestTimes.at(-1)) <= Date.now(), "but not beyond the host's");
       await database.query("COMMIT");
       database.release(true);
       t.match(await stack.faultline("status"), "2 of 2 up");

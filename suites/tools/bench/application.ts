@@ -87,6 +87,30 @@ export async function stackRun(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
+/** The engine must have the images that suites/long/applications/tables.test.ts builds. */
+export async function miniflux(bench: Bench): Promise<readonly Row[]> {
+  const folder = "./suites/long/applications/miniflux";
+  const inputs = `--workload ${folder}/requests.http --guest ${folder}/compose.yml`;
+  const mirrored: Run[] = [];
+  const checkpointed: Run[] = [];
+  for (let seed = 1; seed <= bench.count(1, 5); seed += 1) {
+    mirrored.push(await timed(bench, `run level2/kill-active --seed ${seed} ${inputs}`));
+    checkpointed.push(await timed(bench, `run level3/kill-active --seed ${seed} ${inputs}`));
+  }
+  const pairMs = median(checkpointed.map(({ recovery }) => recovery[0]?.pairMs ?? Number.NaN));
+  const failed = [...mirrored, ...checkpointed].filter(({ verdict }) => verdict !== "pass");
+  const seconds = [mirrored, checkpointed].map((runs) => median(runs.map(duration)).toFixed(0));
+  return [
+    ...figuresOf("Level 2", mirrored),
+    ...figuresOf("Level 3", checkpointed),
+    fact("Level 3: the pair's own downtime, ms", pairMs.toFixed(0)),
+    fact("Time of a run at Levels 2 and 3, s", seconds.join(" and ")),
+    atMost("Runs that did not pass", failed.length, 0),
+    atMost("Time of a run at Level 3 over Level 2", ratio(checkpointed, mirrored, duration), 2.5),
+    atMost("The pair's own downtime over Level 2's", pairMs / median(mirrored.map(downtime)), 0.5),
+  ];
+}
+
 async function level3Rows(
   bench: Bench,
   database: readonly Run[],

@@ -5,6 +5,7 @@ import {
   checkExpectations,
   sumUpExpectations,
 } from "../../../../chaos/run/verdict/expectations.ts";
+import { sharesOfDowntime } from "../../../../harness/check/owners/emulator-time.ts";
 import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { PLAN, recordWith, settled } from "../../../chaos/quick/verdict/settled.ts";
@@ -34,7 +35,7 @@ const serves = (ms: number, host: string) => [
   event(ms, "switch s1", "announce", { state: "accepted", host }),
 ];
 const setup = { failoverMs: 400, failureTimeoutMs: 200, hostsVms: true, isEmulated: true };
-type Request = readonly [sentMs: number, endedMs: number, error?: string];
+type Request = readonly [sentMs: number, endedMs: number, error?: string, heldMs?: number];
 
 /** One report every 2 s, with these shares. */
 const loadFrom = (ms: number, shares: readonly number[]) =>
@@ -61,9 +62,15 @@ function verdictOf(
   const lines = [
     { type: "phase", phase: "calm", at: 0 },
     { type: "phase", phase: "fault", at: 900_000 },
-    ...all.flatMap(([sent, ended, error], op) => [
+    ...all.flatMap(([sent, ended, error, heldMs = 0], op) => [
       { type: "invoke", op, at: sent * 1_000 },
-      { type: error ? "info" : "ok", op, at: ended * 1_000, ...(error && { error }) },
+      {
+        type: error ? "info" : "ok",
+        op,
+        at: ended * 1_000,
+        ...(error && { error }),
+        details: { heldUs: 1_000 * heldMs },
+      },
     ]),
   ].sort((left, right) => left.at - right.at) as HistoryLine[];
   const parts = checkExpectations({
@@ -92,6 +99,11 @@ await t.test("only a wait for the VM makes a failed request unknown", async (t) 
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later]), "unknown", "the application gave up");
   t.equal(verdictOf(9_000, [[1_000, 6_000, "TIMEOUT"], later]), "fail", "the hosts were late");
   t.equal(verdictOf(1_200, [[3_000, 3_040, "500"], later]), "fail", "a prompt error");
+  t.equal(
+    verdictOf(1_200, [held, [1_250, 6_040, "500", 4_750], later]),
+    "fail",
+    "also if held back",
+  );
   t.equal(verdictOf(1_200, [[1_000, 6_000, "ECONNRESET"], later]), "fail", "a reset");
   t.equal(verdictOf(1_200, [[1_000, 6_000, "503"], later], 1), "fail", "a reset behind it");
   const timeout: Request = [1_000, 6_000, "TIMEOUT"];
@@ -153,4 +165,27 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
     { from: 1_700_000, to: 1_760_000, share: 1, cause: "emulation", owner: "emulator" },
   ]);
   t.same(timeline("failover"), [{ from: 1e6, to: 1_700_000, cause: "failover", owner: "pair" }]);
+});
+
+await t.test("a downtime is the pair's until the VM runs, and then the emulator's", async (t) => {
+  const sharesOf = (load: readonly number[], downtimeMs: number) => {
+    const events = [
+      event(0, "harness", "guest", { isCheckpointed: true }),
+      ...serves(0, "a"),
+      event(1_000, "harness", "exit", { process: "a" }),
+      ...serves(1_600, "b"),
+      event(1_800, "host b", "guest-resumed"),
+      ...loadFrom(1_800, load),
+      event(9_000, "harness", "teardown"),
+    ];
+    const lines = [
+      { type: "invoke", op: 1, at: 1_100_000 },
+      { type: "ok", op: 1, at: 3_800_000 },
+    ] as HistoryLine[];
+    const { timeline } = recordWith({ setup, lines, events });
+    return sharesOfDowntime(timeline, { from: 1e6, to: 3.8e6 }, 1_000 * downtimeMs);
+  };
+  t.same(sharesOf([1], 2_900), { pairMs: 800, emulatorMs: 2_000 });
+  t.same(sharesOf([0.1], 2_900), { pairMs: 800, emulatorMs: 0 }, "a hang in an idle VM is neither");
+  t.same(sharesOf([1], 2_500), { pairMs: 800, emulatorMs: 1_700 }, "they never exceed it");
 });
