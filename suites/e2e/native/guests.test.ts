@@ -12,7 +12,7 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { faultline, waitFor } from "../../support/command.ts";
 import { needsMount, processesWith, sandboxLoops } from "../../support/native.ts";
 import { BIN, needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { fullSizeTest } from "../../support/size.ts";
+import { fullSizeTest, sampled } from "../../support/size.ts";
 
 t.setTimeout(600_000);
 
@@ -119,8 +119,11 @@ await t.test("SIGKILL leaves nothing; other guests refuse the data", needsMount(
   up.signal("SIGKILL");
   await waitFor(() => processesWith(cwd).length === 0 && sandboxLoops().length === loops.length);
   t.notMatch(readFileSync("/proc/self/mounts", "utf8"), /nbdfuse/);
+  // The disk has 16 GiB, nearly all in holes, which tar skips and records.
   const disk = (): Promise<string> =>
-    execa("cksum", [join(cwd, "kept/a.disk")]).then((it) => it.stdout);
+    execa("tar", ["-c", "--sparse", "--mtime=@0", "kept/a.disk"], { cwd, buffer: false })
+      .pipe("cksum")
+      .then((it) => it.stdout);
   const before = await disk();
   t.match((await faultline("up --data kept", cwd).ended).stderr, /guest my-app, not kv/);
   t.equal(await disk(), before);
@@ -135,7 +138,7 @@ await t.test("a program that cannot start gets one clear message", needsMount(),
     // Its host's control channel has this port.
     ["true", "port: 7001", /another program listens on port 7001$/],
   ] as const;
-  for (const [index, [script, members, message]] of cases.entries()) {
+  for (const [index, [script, members, message]] of sampled([...cases.entries()], 2)) {
     const guest = join(cwd, `${index}.mjs`);
     const command = `command: () => ${JSON.stringify(["sh", "-c", script])}`;
     writeFileSync(
