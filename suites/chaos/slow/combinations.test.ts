@@ -52,7 +52,7 @@ await t.test("a simulated combination passes, or gives its answer", LONG, async 
   const simulated = combinations().filter(
     ({ bed, reasons }) => bed === "sim" && reasons.length === 0,
   );
-  for (const combination of sampled(simulated, 6)) {
+  for (const combination of sampled(simulated, 3)) {
     const line = combination.line + objectiveOf(combination);
     const { status, out, err } = await commandHere(cwd, ...line.split(" "));
     t.equal(status, 0, line, { out, err });

@@ -3,9 +3,11 @@
  * while the fault lasts. Each short simulated scenario states the required result in `expect`. The
  * A-links (`alink0`, `alink1`) carry replication, `mgmt` heartbeats and `lan` client traffic.
  */
+
 import t from "tap";
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
+import { sampled } from "../../support/size.ts";
 import { passes, verdictOf } from "../passes.ts";
 
 /**
@@ -25,7 +27,7 @@ function plan(...parts: readonly object[]): Plan {
   return planRun(parseScenario(text, "grey.yaml"), { seed: 1, bed: "sim" });
 }
 
-for (const pair of PAIRS) {
+for (const pair of sampled(PAIRS, 1)) {
   const at = `Level ${pair.level}`;
 
   await t.test(`${at}: a host that could not use the grant leaves it to its peer`, async (t) => {

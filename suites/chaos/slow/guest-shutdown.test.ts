@@ -1,4 +1,5 @@
 /** A simulated VM at Level 3 reboots or powers off under load, beside a second event. */
+
 import t from "tap";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
@@ -6,7 +7,7 @@ import type { Ending } from "../../../harness/rig/connection.ts";
 import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { sized } from "../../support/size.ts";
+import { sampled, sized } from "../../support/size.ts";
 import { command, reach, settle } from "./vms/support.ts";
 
 const SEEDS = sized({ small: 1, full: 10 });
@@ -92,7 +93,7 @@ async function trial(seed: number, request: string, occasion: Occasion): Promise
   return { isSilent, wasOff, lost, starts, violations: eventsNamed(rig.events(), "violation") };
 }
 
-for (const request of ["REBOOT", "POWEROFF"]) {
+for (const request of sampled(["REBOOT", "POWEROFF"], 1)) {
   for (const [name, occasion] of Object.entries(OCCASIONS)) {
     await t.test(`${request} ${name} is no failure, and loses nothing`, LONG, async (t) => {
       const wasOff = request === "POWEROFF";

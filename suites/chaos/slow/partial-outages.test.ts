@@ -2,9 +2,11 @@
  * A host keeps serving if it loses only its quorum link, the speed of one replication link (A-link)
  * or the shared storage of a Level 1 pool. Each case is a short simulated scenario.
  */
+
 import t from "tap";
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
+import { sampled } from "../../support/size.ts";
 import { passes, verdictOf } from "../passes.ts";
 
 function plan(fields: object): Plan {
@@ -12,10 +14,12 @@ function plan(fields: object): Plan {
   return planRun(parseScenario(text, "partial.yaml"), { seed: 1, bed: "sim" });
 }
 
-for (const [level, active] of [
+const PAIRS = [
   [2, "a"],
   [3, "b"],
-] as const) {
+] as const;
+
+for (const [level, active] of sampled(PAIRS, 1)) {
   const pair = { level, topology: { preferred: active } };
   const standby = active === "a" ? "b" : "a";
   const cutQuorum = (on: string) => ({

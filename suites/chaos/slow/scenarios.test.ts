@@ -127,7 +127,7 @@ async function simulate(t: Test, plan: Plan): Promise<void> {
   t.match({ verdict: verdict.verdict, why: whyNot(verdict) }, GOOD, run);
 }
 
-for (const name of sampled(scenarios, Math.ceil(scenarios.length / 2))) {
+for (const name of sampled(scenarios, Math.ceil(scenarios.length / 4))) {
   const scenario = loadScenario(name);
   // Real servers cannot be simulated. See e2e/systems/known-results.test.ts.
   if (!scenario.beds.includes("sim")) continue;

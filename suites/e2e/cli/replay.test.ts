@@ -226,7 +226,8 @@ await t.test(
   },
 );
 
-await t.test("a failed real run is shrunk, and its result is repeated", async (t) => {
+// chaos/slow/shrink shrinks simulated runs on every push.
+await fullSizeTest("a failed real run is shrunk, and its result is repeated", async (t) => {
   // The standby boots the VM, which the scenario forbids. A starved machine does not excuse that.
   const steps = [
     { atMs: 0, fault: "delay-link", on: "standby", latencyMs: 2 },

@@ -5,7 +5,7 @@ import t from "tap";
 import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook } from "../../support/protected-stack.ts";
-import { sized } from "../../support/size.ts";
+import { fullSizeTest, sized } from "../../support/size.ts";
 import { checksOf, inProject, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -16,7 +16,8 @@ const SIGNALS = sized<readonly NodeJS.Signals[]>({
   full: ["SIGINT", "SIGKILL"],
 });
 
-await t.test("with FSYNC=off, acknowledged writes are lost", { ...options }, async (t) => {
+// levels.test.ts loses writes in this way on every push.
+await fullSizeTest("with FSYNC=off, acknowledged writes are lost", { ...options }, async (t) => {
   const cwd = copyOfGuestbook(t);
   writeFileSync(join(cwd, ".env"), "FSYNC=off\n");
   const { status, out, err } = await inProject(cwd, `${RUN} --workload-option drainMs=3s`);

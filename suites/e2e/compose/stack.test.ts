@@ -55,7 +55,7 @@ const UNFLUSHED = [
   ["COMMIT=off", "data of db"],
 ] as const;
 
-// promises.test.ts has the control of every push.
+// levels.test.ts has the control of every push.
 for (const [setting, volume] of UNFLUSHED) {
   await fullSizeTest(
     `with ${setting} it loses writes, and names the volume`,

@@ -16,7 +16,7 @@ import {
 } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
 import { yamlInGuide } from "../../support/guide-yaml.ts";
-import { IS_FULL_SIZE, sampled } from "../../support/size.ts";
+import { IS_FULL_SIZE } from "../../support/size.ts";
 
 t.setTimeout(900_000);
 
@@ -170,8 +170,11 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await compose("unpause host-b");
   await redundant("unpause");
   t.notMatch(await faultline("status --json"), /no fault was injected|newer boot/);
+  // Every push has had a crash and a hang by now.
+  if (!IS_FULL_SIZE) return startsAgain(t, project);
+
   await faultline("fault blackhole-link --on b --channels mgmt");
-  for (const service of sampled(["host-b", "toxiproxy", "controller"], 1)) {
+  for (const service of ["host-b", "toxiproxy", "controller"]) {
     await compose(`restart ${service}`);
     t.equal(await redis("SET", "restarted", service), "OK");
     await redundant(`restart ${service}`);

@@ -1,8 +1,8 @@
 /** Runs the cases of suites/failover that e2e/quick leaves out, on real processes. */
 
-import { sized } from "../../support/size.ts";
+import { sampled, sized } from "../../support/size.ts";
 import { QUICK, runOnProcesses } from "./on-processes.ts";
 
-await runOnProcesses(
-  sized({ small: "level2/disk|splitsite/(power-level3|split-brain)", full: `^(?!${QUICK})` }),
-);
+const ON_A_PUSH = sampled(["level2/disk", "splitsite/power-level3", "splitsite/split-brain"], 1);
+
+await runOnProcesses(sized({ small: ON_A_PUSH.join("|"), full: `^(?!${QUICK})` }));

@@ -3,7 +3,7 @@
  * unless the machine is starved of CPU. The test runner runs no other file at the same time.
  */
 import t from "tap";
-import { firstOrAll } from "../../support/size.ts";
+import { firstOrAll, fullSizeTest } from "../../support/size.ts";
 import { compare, measure } from "../../tools/bench/recovery.ts";
 import { FAULTS } from "../../tools/bench/repeated-failures.ts";
 
@@ -28,14 +28,17 @@ for (const level of firstOrAll([2, 3] as const)) {
   });
 }
 
-await t.test("control: hosts that notice a hang ten times later are over the limit", async (t) => {
-  const series = { rounds: 1, faults: ["pause-host"] } as const;
-  const simulated = await measure({ bed: "sim" }, series);
-  const slow = await measure({ bed: "local", failureTimeout: "2s" }, series);
-  const { outcome, figures } = compare("pause-host", { ...slow, starved: null }, simulated);
-  t.comment(`local control/slow-hang: ${figures}`);
-  t.equal(outcome, "over", figures);
-  const excused = compare("pause-host", { ...slow, starved: "no CPU time" }, simulated);
-  t.match(excused, { outcome: "starved", figures: /limit \d+ ms; not judged: no CPU time/ });
-  t.throws(() => compare("restart-host", slow, simulated), /no downtime was measured/);
-});
+await fullSizeTest(
+  "control: hosts that notice a hang ten times later are over the limit",
+  async (t) => {
+    const series = { rounds: 1, faults: ["pause-host"] } as const;
+    const simulated = await measure({ bed: "sim" }, series);
+    const slow = await measure({ bed: "local", failureTimeout: "2s" }, series);
+    const { outcome, figures } = compare("pause-host", { ...slow, starved: null }, simulated);
+    t.comment(`local control/slow-hang: ${figures}`);
+    t.equal(outcome, "over", figures);
+    const excused = compare("pause-host", { ...slow, starved: "no CPU time" }, simulated);
+    t.match(excused, { outcome: "starved", figures: /limit \d+ ms; not judged: no CPU time/ });
+    t.throws(() => compare("restart-host", slow, simulated), /no downtime was measured/);
+  },
+);

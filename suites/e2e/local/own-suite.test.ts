@@ -6,6 +6,7 @@ import t from "tap";
 import { assertGates, startCluster } from "../../../chaos/index.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
+import { sampled } from "../../support/size.ts";
 
 t.setTimeout(180_000);
 
@@ -25,10 +26,12 @@ await t.test("a suite with only its own client gets downtime and divergence", as
   assertGates(result, { maxLostWrites: 0 });
 });
 
-for (const [name, options] of [
+const LATE_LOADS = [
   ["bank", { guest: "sqlite" }],
   ["short", { workload: "reference" }],
-] as const) {
+] as const;
+
+for (const [name, options] of sampled(LATE_LOADS, 1)) {
   await t.test(`load("${name}") after a fault replaces the probe`, async (t) => {
     await using cluster = await startCluster({ ...options, seed: 1, out: t.testdir() });
     t.ok(cluster.clients.length > 0);

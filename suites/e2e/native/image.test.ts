@@ -27,14 +27,13 @@ await t.test("Redis in the VM loses nothing if it syncs every write", NEEDS, asy
       .digest("hex");
   const before = digest();
   const hang = next("fault: pause-host, on: active, forMs: 4s");
-  const hangs = IS_FULL_SIZE ? [hang] : [];
-  const steps = [KILL, ...hangs, next("fault: cut-power, forMs: 500")];
-  const file = writeScenario(cwd, "all.yaml", ...steps);
+  const further = IS_FULL_SIZE ? [hang, next("fault: cut-power, forMs: 500")] : [];
+  const file = writeScenario(cwd, "all.yaml", KILL, ...further);
   const run = await runIn(cwd, `${file} --guest ./always.qcow2 ${IMAGE_OPTIONS}`);
   t.same(problemsOf(run), []);
   t.same(
     run.recovery.map(({ fault }) => fault),
-    ["restart-host", ...hangs.map(() => "pause-host"), "cut-power"],
+    ["restart-host", ...(IS_FULL_SIZE ? ["pause-host", "cut-power"] : [])],
   );
   t.match(
     run.checks.find(({ name }) => name === "durability"),

@@ -143,7 +143,7 @@ await fullSizeTest("a start that fails names its cause", needsMount(), async (t)
   });
 });
 
-await t.test(
+await fullSizeTest(
   "a clean stop keeps unsynced data, and names what it discards",
   needsMount(),
   async (t) => {

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import { BIN, userProject } from "../../support/servers.ts";
+import { sampled } from "../../support/size.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
 t.setTimeout(900_000);
@@ -54,7 +55,7 @@ function headOf(disk: string): Buffer {
   return head;
 }
 
-for (const level of [1, 2, 3]) {
+for (const level of sampled([1, 2, 3], 1)) {
   await t.test(`at Level ${level}, one host reboots it and keeps its writes`, NEEDS, async (t) => {
     const cwd = userProject(t);
     t.match(

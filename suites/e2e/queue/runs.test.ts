@@ -13,12 +13,14 @@ import { QueueServer } from "../../../chaos/experiments/queue/server.ts";
 import { readSummary } from "../../../chaos/uses/ci/summary-file.ts";
 import { NEEDS_REDIS } from "../../support/redis.ts";
 import { needs, problemsOf } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { setUp } from "./setup.ts";
 
 const SCENARIO = "workload: short\nsteps: [{ atMs: 0, fault: kill-host, on: active }]\n";
 const NEEDS_BOTH = { ...NEEDS_REDIS, skip: NEEDS_REDIS.skip || needs("etcd").skip };
 
-await t.test("each run goes to a worker that has its system", NEEDS_BOTH, async (t) => {
+// exactly-once.test.ts uses a queue and its workers on every push.
+await fullSizeTest("each run goes to a worker that has its system", NEEDS_BOTH, async (t) => {
   const { cwd, redis, run } = await setUp(t);
   const queue = `--queue ${redis.url}`;
   const ofPair = run(`worker ${queue} --jobs 1`);

@@ -2,11 +2,13 @@
  * A run with `--ssh` refuses connections that lack its key, and leaves no process or file at a site
  * however it ends. The remote sites, ams1 and par1, are namespaces on this machine.
  */
+
 import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { waitFor } from "../../support/command.ts";
 import { ADDRESSES, Sites, skipWithoutSites } from "../../support/sites.ts";
+import { IS_FULL_SIZE } from "../../support/size.ts";
 import { latestEvents, latestVerdict, startRun } from "./scenarios.ts";
 
 const CLEAN_WITHIN_MS = 15_000;
@@ -57,6 +59,7 @@ await t.test("runs that end badly", { skip: skipWithoutSites, timeout: 600_000 }
     t.ok((await untilClean(killedAt)) < CLEAN_WITHIN_MS);
   });
 
+  if (!IS_FULL_SIZE) return;
   await t.test("a broken link is reported, and the site cleans up alone", slow, async (t) => {
     const run = startRun(sites, HELD);
     t.teardown(() => run.stop());

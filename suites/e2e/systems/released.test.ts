@@ -11,7 +11,7 @@ import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { firstOrAll, fullSizeTest } from "../../support/size.ts";
+import { firstOrAll, fullSizeTest, sampled } from "../../support/size.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
 const needsRedis = needs("redis-sentinel");
@@ -47,7 +47,7 @@ const REDIS_VOLUMES = [
   ["a8640db0", "dr-volume", " --dr 20ms"],
 ] as const;
 
-for (const [release, volume, flags] of REDIS_VOLUMES) {
+for (const [release, volume, flags] of sampled(REDIS_VOLUMES, 1)) {
   await t.test(`the Redis ${volume} of ${release} opens with its data`, needsGuest, async (t) => {
     const cwd = userProject(t);
     unpackData(join(cwd, "data"), `${release}/${volume}`);
@@ -90,11 +90,12 @@ await t.test("the `data` volume of 229772ca opens with its files", needsMount(),
 
 // The image is a boot sector that counts its boots on its disk and prints the count. It serves no
 // client. The release booted it once, so a new copy of the image would print "boot 1".
-const needsQemu = { ...needsGuest, skip: needsGuest.skip || needsImage().skip };
-for (const [volume, level] of [
+const IMAGE_VOLUMES = [
   ["86958241/image-volume", 2],
   ["a8640db0/level3-volume", 3],
-] as const) {
+] as const;
+const needsQemu = { ...needsGuest, skip: needsGuest.skip || needsImage().skip };
+for (const [volume, level] of sampled(IMAGE_VOLUMES, 1)) {
   await t.test(
     `the Level ${level} volume of a VM image boots with its data`,
     needsQemu,

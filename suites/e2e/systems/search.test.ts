@@ -42,21 +42,24 @@ await t.test("a lost write is printed after its round, and ends the search", asy
   t.match(summary, BUGS["early-ack"]);
 });
 
-await t.test("a server that cannot start ends the search, unless it keeps going", async (t) => {
-  const cwd = t.testdir({
-    "case.json": JSON.stringify(SCENARIO),
-    "exits.mjs": `import planted from ${JSON.stringify(ADAPTER)};
+await fullSizeTest(
+  "a server that cannot start ends the search, unless it keeps going",
+  async (t) => {
+    const cwd = t.testdir({
+      "case.json": JSON.stringify(SCENARIO),
+      "exits.mjs": `import planted from ${JSON.stringify(ADAPTER)};
 export default { ...planted, open: (cluster) => ({ ...planted.open(cluster), command: () => ["false"] }) };`,
-  });
-  const seedsRun = async (flags: string) => {
-    const line = `run case.json --system ./exits.mjs --time-limit 8m --jobs 1 --runs 2 ${flags}`;
-    const { exitCode, stdout } = await faultline(line, cwd).ended;
-    t.equal(exitCode, 3, stdout);
-    return (JSON.parse(stdout) as CampaignSummary).seeds;
-  };
-  t.equal(await seedsRun("--json"), 1);
-  t.equal(await seedsRun("--json --keep-going"), 2);
-});
+    });
+    const seedsRun = async (flags: string) => {
+      const line = `run case.json --system ./exits.mjs --time-limit 8m --jobs 1 --runs 2 ${flags}`;
+      const { exitCode, stdout } = await faultline(line, cwd).ended;
+      t.equal(exitCode, 3, stdout);
+      return (JSON.parse(stdout) as CampaignSummary).seeds;
+    };
+    t.equal(await seedsRun("--json"), 1);
+    t.equal(await seedsRun("--json --keep-going"), 2);
+  },
+);
 
 await fullSizeTest("a node that cannot restart fails the run, but not the recovery", async (t) => {
   const checksAfter = async (command: readonly string[]) => {

@@ -2,6 +2,7 @@
  * The divergence curve rests on checksums that the hosts report. Here each of its samples is held
  * against the bytes on the simulated disks at that moment, and against the disk audit.
  */
+
 import t, { type Test } from "tap";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { BLOCK_BYTES, readDisk } from "../../../harness/check/disk/disk-image.ts";
@@ -11,6 +12,7 @@ import { eventsNamed, isEvent } from "../../../harness/record/events.ts";
 import type { SiteName } from "../../../harness/rig/rig.ts";
 import { hostOf } from "../../../harness/systems/pair/sim/cluster.ts";
 import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { sampled } from "../../support/size.ts";
 
 const BLOCKS = 1_024;
 /** A client has one write in flight. Its value spans up to two blocks of the guest's log. */
@@ -107,7 +109,7 @@ async function assertCurve(t: Test, trial: Trial, inFlight = IN_FLIGHT_BLOCKS): 
   );
 }
 
-for (const level of [2, 3] as const) {
+for (const level of sampled([2, 3], 1)) {
   await t.test(`a hang at Level ${level}`, async (t) => {
     const trial = new Trial({}, level);
     await trial.start();

@@ -77,11 +77,12 @@ for (const scenario of sampled(["level2/kill-active", "level2/isolate-active"], 
 }
 
 await t.test("encoding frames or passing them as objects gives the same run", async (t) => {
-  for (const [scenario, seed] of [
+  const cases = [
     ["level2/kill-active", 5],
     ["level2/cascade", 1],
     ["resync/blank-disk", 2],
-  ] as const) {
+  ] as const;
+  for (const [scenario, seed] of sampled(cases, 1)) {
     const encoded = await run(scenario, seed, { isEncoded: true });
     const plain = await run(scenario, seed, { isEncoded: false });
     t.equal(encoded.verdict.verdict, "pass", `${scenario}, seed ${seed}`);

@@ -141,7 +141,7 @@ await t.test("the suite of the documentation passes with plain tap, and by comma
   t.match(ours.stdout, /Records:\n {2}PASS +\.faultline\/runs\/\S+mine-host-loss-\d+\n {2}PASS/);
 });
 
-await t.test(
+await fullSizeTest(
   "a TypeScript suite runs in a CommonJS project, also beside TypeScript 7",
   async (t) => {
     const cwd = join(project, "commonjs");

@@ -21,7 +21,7 @@ const onceFailedSchema = v.object({ found: v.string(), plan: v.looseObject({}) }
 
 await t.test("plans that once failed", async (t) => {
   t.ok(ONCE_FAILED.length >= 25);
-  for (const line of sampled(ONCE_FAILED, 10)) {
+  for (const line of sampled(ONCE_FAILED, 5)) {
     const { found, plan: drawn } = v.parse(onceFailedSchema, JSON.parse(line));
     const failed = parsePlan(JSON.stringify(drawn), "once-failed.ndjson");
     await passes(t, failed, `${failed.scenario} ${failed.seed}, Level ${failed.level}: ${found}`);

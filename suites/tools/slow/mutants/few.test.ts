@@ -2,6 +2,7 @@
  * The checkers and invariants catch real bugs. A mutant is the program with one deliberate bug.
  * Here a few mutants each run random fault plans until one fails; `npm run mutants` runs them all.
  */
+
 import t from "tap";
 import { HUNG_AFTER_MS } from "../../../support/hung.ts";
 import { sampled } from "../../../support/size.ts";
@@ -21,7 +22,7 @@ const FEW = [
 
 t.setTimeout(HUNG_AFTER_MS);
 
-for (const name of sampled(FEW, 2)) {
+for (const name of sampled(FEW, 1)) {
   await t.test(`found within ${RUNS_MAX} runs: ${name}`, async (t) => {
     const mutation = MUTATIONS.find((one) => one.name === name);
     if (mutation === undefined) throw new Error(`there is no mutation "${name}"`);

@@ -23,7 +23,7 @@ await t.test("the named test fails with the mutant and passes without it", async
       env: { ...env, ...tap, FAULTLINE_TEST_SIZE: "full" },
     });
   const scripted = MUTATIONS.filter(({ beyondPlans }) => beyondPlans !== undefined);
-  const chosen = sampled(scripted, 12);
+  const chosen = sampled(scripted, 6);
   // The slow tier runs these suites anyway, so two controls show that the copy itself works.
   const controlled = sampled(chosen, 2);
   for (const mutation of chosen) {

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import {
   allText,
   checksOf,
@@ -45,7 +44,7 @@ steps:
 options: { failoverMs: 8s }
 `;
 
-await fullSizeTest("Sentinel loses writes in a partition", options, async (t) => {
+await t.test("Sentinel loses writes in a partition", options, async (t) => {
   const dir = copySample("sentinel", t.testdir({}));
   writeFileSync(join(dir, "partition.yaml"), PARTITION);
   writeFileSync(join(dir, ".env"), "REDIS_PASSWORD=only-in-dot-env\n");

@@ -8,7 +8,6 @@ import { execa } from "execa";
 import t from "tap";
 import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import { checksOf, latestVerdict, projectIn } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -67,20 +66,16 @@ await t.test("a file that enables IPv6 runs on IPv4, where the cut works", optio
   t.notMatch(readFileSync(join(dir, ".faultline/runs/latest/back.log"), "utf8"), "heard");
 });
 
-await fullSizeTest(
-  "a cut that link-local packets pass has not taken effect",
-  options,
-  async (t) => {
-    const ran = await runAfter(t.testdir(FILES), async (project) => {
-      for (const holder of ["front", "back"].map((name) => `${project}_holder-${name}`)) {
-        const flush = ["exec", "-i", holder, "/usr/sbin/ip6tables-nft-restore"];
-        await execa("docker", flush, { input: "*filter\nCOMMIT\n" });
-      }
-      await waitFor(async () => (await docker("logs", `${project}-back`)).includes("heard"));
-    });
-    t.match(ran, {
-      status: 2,
-      checks: { faults: /^unknown/, proxied: /^unknown: .*packets passed the cut of back>front/ },
-    });
-  },
-);
+await t.test("a cut that link-local packets pass has not taken effect", options, async (t) => {
+  const ran = await runAfter(t.testdir(FILES), async (project) => {
+    for (const holder of ["front", "back"].map((name) => `${project}_holder-${name}`)) {
+      const flush = ["exec", "-i", holder, "/usr/sbin/ip6tables-nft-restore"];
+      await execa("docker", flush, { input: "*filter\nCOMMIT\n" });
+    }
+    await waitFor(async () => (await docker("logs", `${project}-back`)).includes("heard"));
+  });
+  t.match(ran, {
+    status: 2,
+    checks: { faults: /^unknown/, proxied: /^unknown: .*packets passed the cut of back>front/ },
+  });
+});
