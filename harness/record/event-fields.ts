@@ -257,7 +257,8 @@ interface HostEvents {
   "guest-progress": {
     /** The port that a program has yet to open or answer on, and its other ports. */
     waitsFor?: string;
-    phase: "copying" | "booting" | "starting";
+    /** At Level 3, `serving` precedes the first checkpoint, which carries all the memory. */
+    phase: "copying" | "booting" | "starting" | "serving";
     elapsedMs: number;
     idleMs: number;
     writtenMiB: number;

@@ -1,6 +1,6 @@
 /** Chooses how often the probes send, and how long they wait for a reply. */
 import type { Micros } from "../record/types.ts";
-import type { Clock, Endpoint } from "../rig/connection.ts";
+import { type Clock, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { WorkloadSpec } from "../rig/rig.ts";
 import { chooseRate, openWritesFor, rateFor, warmUp } from "./capacity.ts";
 import { sharedProbePeriodMs } from "./places.ts";
@@ -35,7 +35,11 @@ export async function choosePace(clock: Clock, setting: Setting): Promise<ProbeP
   const planned = { periodUs: periodMs * 1_000, timeoutMs };
   const [place] = places;
   if (!(choosesRate || warmsEmulator) || place === undefined || isClosed()) return planned;
-  const session = place.target.dial({ timeoutMs });
+  // No request takes longer than the first ones did in a cold emulator.
+  const soFarMs = (clock.now() - beganAt) / 1_000;
+  const patienceMs =
+    timeoutBeyondWarmUpMs === undefined ? timeoutMs : Math.max(timeoutMs ?? TIMEOUT_MS, soFarMs);
+  const session = place.target.dial({ timeoutMs: patienceMs });
   const rateMax = (places.length * 1_000) / periodMs;
   const search = { session, rateMax, deadline, isClosed };
   const alone = warmsEmulator ? await warmUp(clock, search) : null;

@@ -117,6 +117,12 @@ export class Supervisor {
     };
   }
 
+  /** Tells a waiting user of the last step of a boot, in which a checkpointed VM is silent. */
+  reportFirstCheckpoint(): void {
+    const progress = { elapsedMs: this.#elapsedMs, idleMs: 0, writtenMiB: 0, line: "" };
+    this.#options.report("guest-progress", { phase: "serving", ...progress });
+  }
+
   takeOutput(line: string): void {
     const wasFull = this.#log.isVolumeFull;
     const wasOutOfMemory = this.#isOutOfMemory;

@@ -30,7 +30,8 @@ export class ComposeBoot {
   }
 
   get awaited(): string {
-    return this.#members.awaited || `a reply on port ${this.#file.listen.port}`;
+    if (!this.isReady) return this.#members.awaited || "its members' ports";
+    return `a reply on port ${this.#file.listen.port}`;
   }
 
   /** Resolves once the set-up is on the volume. Never settles after the boot has ended. */

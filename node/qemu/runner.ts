@@ -186,6 +186,7 @@ export class Runner implements Emulator {
     await qemu.prepare(null);
     await this.#resume(qemu);
     await this.#logDiskUntil(() => this.#probe === null);
+    this.#supervisor.reportFirstCheckpoint();
     await this.#cycle(qemu, true);
   }
 

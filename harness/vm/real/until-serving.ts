@@ -83,6 +83,7 @@ function describeProgress(
   const { phase, writtenMiB, idleMs = 0, line = "", waitsFor } = event;
   if (phase === "copying" && isImage)
     return `copying ${program.name} to the volume: ${writtenMiB} MiB`;
+  if (phase === "serving") return `copying the memory of ${program.name} to the standby`;
   const booting = isImage || isCheckpointed(spec) ? "booting" : "preparing the volume";
   const starting = isImage ? "booted, waiting for the client's port" : `starting ${program.name}`;
   const idle = idleMs < IDLE_MS ? "" : `, no progress for ${Math.round(idleMs / 1_000)} s`;

@@ -122,20 +122,23 @@ export class RequestLoad {
    */
   async prove(readyMs: number, onProgress?: (line: string) => void): Promise<void> {
     const known = this.#known;
+    const { target, warmsEmulator } = this.#setting;
     this.#readyMs = readyMs;
+    // A cold emulator may need a minute for a login, and a setup may not be repeatable.
+    const reader =
+      warmsEmulator === true ? this.#readerOf(known.application, target, readyMs) : this.#reader;
     try {
-      await (known.isProven ? firstWrite : prove)(this.#reader, readyMs, onProgress);
+      await (known.isProven ? firstWrite : prove)(reader, readyMs, onProgress);
       known.isProven = true;
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }
-    const { target, warmsEmulator } = this.#setting;
     if (target.deployment?.startCopy !== undefined) return;
     // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
     const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
     for (const read of known.application.reads.filter(({ by }) => by === "listing")) {
-      const reader = this.#readerOf(known.application, target, timeoutMs);
-      this.#watches.set(read, new ListingWatch(reader, read));
+      const watcher = this.#readerOf(known.application, target, timeoutMs);
+      this.#watches.set(read, new ListingWatch(watcher, read));
     }
   }
 

@@ -93,18 +93,25 @@ export async function miniflux(bench: Bench): Promise<readonly Row[]> {
   const inputs = `--workload ${folder}/requests.http --guest ${folder}/compose.yml`;
   const mirrored: Run[] = [];
   const checkpointed: Run[] = [];
+  const database: Run[] = [];
   for (let seed = 1; seed <= bench.count(1, 5); seed += 1) {
     mirrored.push(await timed(bench, `run level2/kill-active --seed ${seed} ${inputs}`));
     checkpointed.push(await timed(bench, `run level3/kill-active --seed ${seed} ${inputs}`));
+    database.push(await timed(bench, `run level3/kill-active --seed ${seed} ${inputs}#db`));
   }
   const pairMs = median(checkpointed.map(({ recovery }) => recovery[0]?.pairMs ?? Number.NaN));
-  const failed = [...mirrored, ...checkpointed].filter(({ verdict }) => verdict !== "pass");
-  const seconds = [mirrored, checkpointed].map((runs) => median(runs.map(duration)).toFixed(0));
+  const failed = [...mirrored, ...checkpointed, ...database].filter(
+    ({ verdict }) => verdict !== "pass",
+  );
+  const seconds = [mirrored, checkpointed, database].map((runs) =>
+    median(runs.map(duration)).toFixed(0),
+  );
   return [
     ...figuresOf("Level 2", mirrored),
     ...figuresOf("Level 3", checkpointed),
+    ...figuresOf("Level 3, only `#db`", database),
     fact("Level 3: the pair's own downtime, ms", pairMs.toFixed(0)),
-    fact("Time of a run at Levels 2 and 3, s", seconds.join(" and ")),
+    fact("Time of a run at Level 2, at Level 3, and as `#db`, s", seconds.join(", ")),
     atMost("Runs that did not pass", failed.length, 0),
     atMost("Time of a run at Level 3 over Level 2", ratio(checkpointed, mirrored, duration), 2.5),
     atMost("The pair's own downtime over Level 2's", pairMs / median(mirrored.map(downtime)), 0.5),
