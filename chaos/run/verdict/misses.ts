@@ -2,9 +2,9 @@
 
 import { isAboutOutage } from "../../../harness/check/concerns.ts";
 import { faultsOf } from "../../../harness/check/events.ts";
+import { withSkippedSlots } from "../../../harness/check/held-slots.ts";
 import type { Span, Timeline } from "../../../harness/check/owners/owners.ts";
 import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
-import { withSkippedSlots } from "../../../harness/check/recovery/held-slots.ts";
 import { PROBE_DEADLINE_US } from "../../../harness/check/recovery/latency.ts";
 import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";

@@ -4,9 +4,9 @@
  */
 
 import type { RawResult } from "../../../harness/check/checker.ts";
+import { sentAtOf } from "../../../harness/check/held-slots.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { byTime } from "../../../harness/check/recovery/gaps.ts";
-import { sentAtOf } from "../../../harness/check/recovery/held-slots.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";

@@ -6,9 +6,9 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
+import { sentAtOf } from "../held-slots.ts";
 import { phaseStart } from "../operations.ts";
 import { byTime, type Gap, joined, lengthOf } from "../recovery/gaps.ts";
-import { sentAtOf } from "../recovery/held-slots.ts";
 import { outside } from "../recovery/pauses.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
