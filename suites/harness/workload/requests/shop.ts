@@ -74,6 +74,8 @@ interface Setting {
   readonly copy?: Shop;
   /** The clock jumps over each pause of the load. */
   readonly skipsPauses?: boolean;
+  /** An emulator runs the shop. Returns the time that it has taken so far, which the clock adds. */
+  readonly emulatedMs?: () => number;
   /** Hides the secrets of the system, as those of a compose file. */
   readonly redact?: (text: string) => string;
 }
@@ -99,10 +101,10 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
 }
 
 async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: Setting) {
-  const { drainMs = 20, readyMs = 0, skipsPauses = false, earlierSetup } = setting;
+  const { drainMs = 20, readyMs = 0, skipsPauses = false, earlierSetup, emulatedMs } = setting;
   const { history, recorder, now } = bench();
   let skippedUs = 0;
-  const clock = { ...realClock(() => now() + skippedUs) };
+  const clock = { ...realClock(() => now() + skippedUs + 1_000 * (emulatedMs?.() ?? 0)) };
   if (skipsPauses) {
     clock.until = async (_condition, deadline) => {
       skippedUs += deadline - clock.now();
@@ -110,7 +112,8 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const load = new RequestLoad(file, { clock, target, options, earlierSetup, recorder });
+  const own = { options, earlierSetup, warmsEmulator: emulatedMs !== undefined };
+  const load = new RequestLoad(file, { clock, target, recorder, ...own });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());
