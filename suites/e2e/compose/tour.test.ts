@@ -121,20 +121,25 @@ async function startsAgain(t: Test, project: Project): Promise<void> {
   t.equal(await resourcesOf(project.name), "");
 }
 
+function waiterFor(t: Test, project: Project) {
+  const compose = (line: string) => project.compose(...line.split(" "));
+  return async (what: string, holds: (status: ClusterStatus) => boolean) => {
+    let last = "";
+    for (const end = Date.now() + 90_000; Date.now() < end; ) {
+      last = await compose("exec -T controller faultline status --json").catch(String);
+      if (last.startsWith("{") && holds(JSON.parse(last) as ClusterStatus)) return t.pass(what);
+    }
+    throw new Error(`not ${what}: ${last}\n${await compose("logs --tail 15")}`);
+  };
+}
+
 await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
   t.teardown(() => project.remove());
   const compose = (line: string) => project.compose(...line.split(" "));
   const faultline = (line: string) => compose(`exec -T controller faultline ${line}`);
   const redis = async (...words: string[]) => askGuest(await project.clientAddress("s1"), ...words);
-  const until = async (what: string, holds: (status: ClusterStatus) => boolean) => {
-    let last = "";
-    for (const end = Date.now() + 90_000; Date.now() < end; ) {
-      last = await faultline("status --json").catch(String);
-      if (last.startsWith("{") && holds(JSON.parse(last) as ClusterStatus)) return t.pass(what);
-    }
-    throw new Error(`not ${what}: ${last}\n${await compose("logs --tail 15")}`);
-  };
+  const until = waiterFor(t, project);
   const redundant = (after: string) =>
     until(`redundant after ${after}`, ({ hosts }) => hosts.every((it) => it.derived === "duplex"));
   const runsOn = (name: string) =>
