@@ -62,7 +62,7 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
     await page.screenshot({ path: `${IMAGES}/report.png`, fullPage: true, style });
   },
   async limits(cwd) {
-    await run(cwd, argumentsFor("limits.svg"));
+    await run(cwd, argumentsFor("limits.svg", "docs/guides/distance.md"));
     copyFileSync(join(cwd, ".faultline/limits/latest/limits.svg"), `${IMAGES}/limits.svg`);
   },
   async jitter(cwd, browser) {
