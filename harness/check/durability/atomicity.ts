@@ -48,14 +48,25 @@ export function checkAtomicity(
     return { name, verdict: "unknown", why };
   }
   const compared = open.filter(({ shownBy, missedBy }) => shownBy.length + missedBy.length > 1);
-  if (open.length === 0) return notJudged(name, "every write was acknowledged or refused");
+  const names = quotedNames(usable.map((read) => read.name));
+  if (open.length === 0) return checkRetried(writes, names);
   if (compared.length === 0) return notJudged(name, `${total}, none sent in full and read back`);
   const absent = withFate("absent").length;
   const cut = withFate("cut").length;
   const whole = withFate("whole").length + withFate("doubled").length;
   const fates = `${grouped(whole)} whole, ${grouped(absent)} absent${cut > 0 ? `, ${grouped(cut)} cut between two requests` : ""}`;
-  const names = quotedNames(usable.map((read) => read.name));
   return { name, verdict: "pass", why: `${total}, none half done in ${names}: ${fates}` };
+}
+
+/** Retries may get every interrupted write acknowledged. If one is not whole, another check fails. */
+function checkRetried(writes: readonly TracedWrite[], names: string): CheckResult {
+  const retried = writes.filter(({ attempts }) => attempts.length > 1);
+  const isWhole = ({ fate, shownBy }: TracedWrite): boolean =>
+    fate === "acknowledged" && shownBy.length > 1;
+  if (retried.length === 0 || !retried.every(isWhole))
+    return notJudged(name, "every write was acknowledged or refused");
+  const why = `${counted(retried.length, "retried write")}, none half done in ${names}`;
+  return { name, verdict: "pass", why };
 }
 
 /** Names the line that would allow the check. */

@@ -39,6 +39,12 @@ for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
 await t.test("a retry that acknowledges a half-done write has lost a part", async (t) => {
   const { checks } = await retried(new Ledger(), BY_ID, [["orders"], null]);
   t.match(checks, { lost: 1, durability: /^fail: .*nothing in "read-ledger"$/ });
+  t.notMatch(checks.atomicity ?? "", /^pass/);
+});
+
+await t.test("a retried write that every read shows is evidence of atomicity", async (t) => {
+  const { checks } = await retried(new Ledger(), BY_ID, [TABLES, null]);
+  t.match(checks, { atomicity: /^pass: 1 retried write, none half done/ });
 });
 
 await t.test("a reply that repeats the id shows no second copy", async (t) => {
