@@ -29,6 +29,8 @@ export interface RequestDetails {
    * how often any other reply has its id. Null if the read gave no answer.
    */
   readonly shown?: Readonly<Record<string, number | null>>;
+  /** The reads that have a part of an unacknowledged write: the start of its file, or some rows. */
+  readonly partlyShown?: readonly string[];
   /** On a write of several requests: the last one has not reached the application. */
   readonly isCut?: true;
   /** On a listing that keeps failing: the start of its last success, and the next read's end. */
@@ -53,6 +55,7 @@ const readSchema = v.object({
 export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   reads: v.exactOptional(v.array(readSchema)),
   shown: v.exactOptional(v.record(v.string(), v.nullable(count))),
+  partlyShown: v.exactOptional(v.array(v.string())),
   isCut: flag,
   failedBetween: v.exactOptional(v.strictTuple([count, count])),
   heldUs: v.exactOptional(count),

@@ -29,7 +29,9 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const { recoveries, worst } = view;
   const isShort = brief !== undefined || document.failovers !== undefined;
   const isCut = isShort && recoveries.length > (document.failovers ? 1 : FAULTS_IN_BRIEF);
-  const among = isCut && worst !== null ? `, the worst of ${recoveries.length}` : "";
+  const hasMoves = recoveries.length > (document.failovers?.each.length ?? recoveries.length);
+  const all = `${recoveries.length}${hasMoves ? " failovers and moves" : ""}`;
+  const among = isCut && worst !== null ? `, the worst of ${all}` : "";
   // The problems already state each gate (a limit on a figure) that failed.
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
   const first = worst ?? recoveries[0];

@@ -36,7 +36,11 @@ export function checkAtomicity(
   const halfDone = withFate("half-done");
   const [first] = halfDone;
   if (first !== undefined) {
-    const example = `id ${first.id}, ${describeFaultOf(first, faults)}, is in ${quotedNames(first.shownBy)} but not in ${quotedNames(first.missedBy)}`;
+    const where =
+      first.partlyShownBy.length > 0
+        ? `only partly in ${quotedNames(first.partlyShownBy)}`
+        : `in ${quotedNames(first.shownBy)} but not in ${quotedNames(first.missedBy)}`;
+    const example = `id ${first.id}, ${describeFaultOf(first, faults)}, is ${where}`;
     const why = `${grouped(halfDone.length)} of ${total} half done; e.g. ${example}`;
     return { name, verdict: "fail", why };
   }

@@ -15,7 +15,7 @@ export type Fate =
   | "whole"
   /** Not acknowledged, and no read shows it. */
   | "absent"
-  /** One read shows it, and another does not. */
+  /** One read shows it and another does not, or one shows only a part. */
   | "half-done"
   | "doubled"
   /** Acknowledged, and no read shows it. */
@@ -34,7 +34,13 @@ export interface TracedWrite {
   /** The names of reads. A workload without named reads has the one read `read`. */
   readonly shownBy: readonly string[];
   readonly missedBy: readonly string[];
+  /** Those of `missedBy` that have a part of it. */
+  readonly partlyShownBy: readonly string[];
   readonly unanswered: readonly string[];
+  /** It was sent again, even if each retry was refused. */
+  readonly isRetried: boolean;
+  /** A read that has its id twice as often as usual, as it has that of a write that was sent once. */
+  readonly doubtedIn: string | undefined;
   /** The reads that can tell whether it is stored twice, each with the copies that it shows. */
   readonly copies: readonly (readonly [read: string, count: number])[];
   /** The error of its read-back. */
@@ -46,8 +52,16 @@ type Shown = Readonly<Record<string, number | null>>;
 
 interface Sighting {
   readonly attempts: Attempts;
+  readonly isRetried: boolean;
   readonly shown: Shown;
+  readonly partlyShown?: readonly string[] | undefined;
   readonly error?: string;
+}
+
+/** How often one reply has the id of a write that was sent once. */
+interface Mentions {
+  readonly least: number;
+  readonly most: number;
 }
 
 /** Leaves out writes that were refused, unless a listing shows them. */
@@ -73,16 +87,23 @@ function sightingsOf(operations: readonly Operation[], onlyRead: string): readon
   }
   const copiesOf = ({ key, value }: Operation): number => listed.get(key)?.get(value ?? "") ?? 0;
   const { writes, overwritten } = attemptsOf(operations, (write) => copiesOf(write) > 0);
+  const retried = new Set(operations.filter(({ isRetry }) => isRetry).map(identityOf));
   return writes.map((attempts): Sighting => {
     const [first] = attempts;
+    const sent = { attempts, isRetried: retried.has(identityOf(first)) };
     const read = overwritten.has(first.key) ? undefined : readBacks.get(first.key);
-    if (read === undefined) return { attempts, shown: {} };
+    if (read === undefined) return { ...sent, shown: {} };
     const { end, details } = read;
+    const seen = { ...sent, partlyShown: details?.partlyShown };
     if (end.kind !== "ok")
-      return { attempts, shown: details?.shown ?? { [onlyRead]: null }, error: end.error ?? "" };
+      return { ...seen, shown: details?.shown ?? { [onlyRead]: null }, error: end.error ?? "" };
     const count = first.f === "append" ? copiesOf(first) : Number(end.value === first.value);
-    return { attempts, shown: details?.shown ?? { [onlyRead]: count } };
+    return { ...seen, shown: details?.shown ?? { [onlyRead]: count } };
   });
+}
+
+function identityOf({ key, value }: Operation): string {
+  return `${key}\n${value}`;
 }
 
 /** Groups the writes with their retries. The final read of an overwritten key says nothing. */
@@ -95,13 +116,13 @@ function attemptsOf(
   const written = new Set<string>();
   const overwritten = new Set<string>();
   for (const operation of operations) {
-    const { f, key, value, end, isRetry } = operation;
+    const { f, key, end, isRetry } = operation;
     const isRefused = end.kind === "fail" && (isRetry || !isListed(operation));
     if (f === "read" || f === "list" || isRefused) continue;
     if (f !== "append" && !isRetry && written.has(key)) overwritten.add(key);
     written.add(key);
     if (f === "delete") continue;
-    const identity = `${key}\n${value}`;
+    const identity = identityOf(operation);
     const earlier = isRetry ? byValue.get(identity) : undefined;
     if (earlier !== undefined) {
       earlier.push(operation);
@@ -118,40 +139,48 @@ function attemptsOf(
  * A reply may repeat an id any number of times, and more often for some writes than for others. The
  * writes that were sent once show how often a single copy can appear in each read.
  */
-function usualMentions(sightings: readonly Sighting[]): ReadonlyMap<string, number> {
-  const usual = new Map<string, number>();
-  for (const { attempts, shown } of sightings) {
-    if (attempts.length > 1) continue;
-    for (const [name, count] of Object.entries(shown))
-      if (count !== null && count > (usual.get(name) ?? 0)) usual.set(name, count);
+function usualMentions(sightings: readonly Sighting[]): ReadonlyMap<string, Mentions> {
+  const usual = new Map<string, Mentions>();
+  for (const { attempts, isRetried, shown } of sightings) {
+    if (isRetried || attempts[0].end.kind !== "ok") continue;
+    for (const [name, count] of Object.entries(shown)) {
+      if (!count) continue;
+      const { least, most } = usual.get(name) ?? { least: count, most: count };
+      usual.set(name, { least: Math.min(least, count), most: Math.max(most, count) });
+    }
   }
   return usual;
 }
 
 function trace(
-  { attempts, shown, error }: Sighting,
+  { attempts, isRetried, shown, partlyShown = [], error }: Sighting,
   reads: ReadonlyMap<string, ReadDescription>,
-  usual: ReadonlyMap<string, number>,
+  usual: ReadonlyMap<string, Mentions>,
 ): TracedWrite {
   const [{ f, key, value }] = attempts;
   const isCut = attempts.every(({ details }) => details?.isCut);
   const answers = isCut ? [] : Object.entries(shown);
   const named = (holds: (count: number | null) => boolean): readonly string[] =>
     answers.filter(([, count]) => holds(count)).map(([name]) => name);
+  const wayOf = (name: string) => (f === "append" ? "listing" : reads.get(name)?.by);
+  const mentionsIn = (name: string): Mentions | undefined =>
+    isRetried && (wayOf(name) === "id" || wayOf(name) === "step") ? usual.get(name) : undefined;
   const copies = answers.flatMap(([name, count]): TracedWrite["copies"] => {
-    if (!count) return [];
-    const by = f === "append" ? "listing" : reads.get(name)?.by;
-    if (by === "listing") return [[name, count]];
-    const once = usual.get(name);
-    const isComparable = by === "id" && attempts.length > 1 && once !== undefined;
-    return isComparable ? [[name, Math.ceil(count / once)]] : [];
+    const once = wayOf(name) === "listing" ? 1 : mentionsIn(name)?.most;
+    return count && once !== undefined ? [[name, Math.ceil(count / once)]] : [];
   });
+  const doubted = answers.find(
+    ([name, count]) => (count ?? 0) >= 2 * (mentionsIn(name)?.least ?? Number.POSITIVE_INFINITY),
+  );
   const write = {
     id: f === "append" ? (value ?? "") : key,
     attempts,
     isAcknowledged: attempts.some(({ end }) => end.kind === "ok"),
     shownBy: named((count) => count !== null && count > 0),
     missedBy: named((count) => count === 0),
+    partlyShownBy: isCut ? [] : partlyShown,
+    isRetried,
+    doubtedIn: doubted?.[0],
     unanswered: named((count) => count === null),
     copies,
     error,
@@ -160,9 +189,11 @@ function trace(
 }
 
 function fateOf(
-  { isAcknowledged, shownBy, missedBy, unanswered, copies }: Omit<TracedWrite, "fate">,
+  write: Omit<TracedWrite, "fate">,
   reads: ReadonlyMap<string, ReadDescription>,
 ): Fate {
+  const { isAcknowledged, shownBy, missedBy, partlyShownBy, unanswered, copies } = write;
+  if (partlyShownBy.some((name) => !reads.get(name)?.isEarly)) return "half-done";
   const isMissed = missedBy.length > 0;
   // Without a reply, a last request that left no trace may never have arrived.
   const hasArrived = isAcknowledged || shownBy.some((name) => !reads.get(name)?.isEarly);

@@ -13,6 +13,7 @@ import { idsIn, nextId } from "./ids.ts";
 import { mapLeaves, parseJson } from "./json.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
 import { formTargetOf, isLoginPage } from "./redirects.ts";
+import type { IsLike } from "./reply-shape.ts";
 import { type Read, type Request, renderMessage } from "./request.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
@@ -56,8 +57,12 @@ export interface Submission {
 interface Habits {
   /** How many rows of a listing one write has. */
   rowsPerWrite: number;
-  /** Its reply for an id that was never written, if that is a failure. See `shapeOf`. */
-  absentReply?: { readonly status: number; readonly shape: string };
+  /** Every write had exactly that many. */
+  hasFixedRows?: boolean;
+  /** Its failures for an id that was never written, and for a write without its last request. */
+  readonly absentReplies: IsLike[];
+  /** It returns the part of a file that has arrived, as for an upload that can be resumed. */
+  servesUnfinished?: boolean;
   /** It shows a write of several requests before the last one is sent. */
   isEarly?: boolean;
   isLeftOut?: boolean;
@@ -128,7 +133,7 @@ export class Application {
   }
 
   habitsOf(read: Read): Habits {
-    const habits = this.#habits.get(read) ?? { rowsPerWrite: 1 };
+    const habits = this.#habits.get(read) ?? { rowsPerWrite: 1, absentReplies: [] };
     this.#habits.set(read, habits);
     return habits;
   }

@@ -17,6 +17,8 @@ import { render } from "./variables.ts";
 export interface Answer {
   /** See `shown` in harness/record/request-details.ts. */
   readonly count: number | null;
+  /** The read has a part of this open write. `count` is then 0. */
+  readonly isPartial?: true;
   /** For the history. Present if `count` is null, or if the write is destroyed. */
   readonly error?: string;
 }
@@ -55,7 +57,7 @@ export async function readAll(
   const { reads } = reader.application;
   const lanes = Math.max(LANES_MIN, Math.floor(IN_FLIGHT / reads.length));
   const inquiries = reads.map((read): Inquiry => {
-    const search = new Search(reader, read, lanes);
+    const search = new Search(reader, read, lanes, open);
     return { read, search, open: open.filter((write) => search.canAsk(write)) };
   });
   const forEach = <Result>(ask: (inquiry: Inquiry) => Promise<Result>) =>
@@ -73,7 +75,7 @@ export async function readAll(
   const onRead = readProgress(byId * acknowledged.length, () => reader.now(), how.onProgress);
   const searchAgain = async (inquiry: Inquiry): Promise<boolean> => {
     const { read, search } = inquiry;
-    const required = [...acknowledged, ...shownByOthers(inquiry, inquiries, how)];
+    const required = [...acknowledged, ...begunWrites(inquiry, inquiries, how)];
     const known = new Set(inquiry.required);
     const isFirst = inquiry.required === undefined;
     inquiry.required = required;
@@ -93,19 +95,45 @@ export async function readAll(
     const searched = await forEach(searchAgain);
     isSettled = !isCompared || !searched.includes(true);
   }
-  await forEach(({ search }) => search.countAgain(retried));
-  return forEach(async (inquiry) => {
-    const { read, search, required = [] } = inquiry;
-    const failing = await failingReadOf(search, required, { ...how, read });
-    const isStalled = inquiry.absence?.kind === "stalled";
-    return { read, failing, isStalled, answerFor: answersOf(inquiry, failing, how) };
-  });
+  await askAgainForHalfDone(inquiries);
+  await forEach(({ search, open: own }) => search.countAgain([...retried, ...own]));
+  const used = inquiries.filter((inquiry) => !leaveOutIfFull(inquiry, how));
+  return Promise.all(used.map((inquiry) => findingsOf(inquiry, how)));
 }
 
-function shownByOthers(own: Inquiry, all: readonly Inquiry[], how: Setting): readonly Write[] {
+async function findingsOf(inquiry: Inquiry, how: Setting): Promise<Findings> {
+  const { read, search, required = [] } = inquiry;
+  const failing = await failingReadOf(search, required, { ...how, read });
+  const isStalled = inquiry.absence?.kind === "stalled";
+  return { read, failing, isStalled, answerFor: answersOf(inquiry, failing, how) };
+}
+
+/** During the wait for the missing parts, the application may have removed the others instead. */
+async function askAgainForHalfDone(inquiries: readonly Inquiry[]): Promise<void> {
+  const missing = new Set(
+    inquiries.flatMap(({ search, required = [] }) => search.notFound(required)),
+  );
+  await Promise.all(
+    inquiries.map(({ search, open }) =>
+      search.askAnew(open.filter((write) => missing.has(write) && search.counts.has(write.id))),
+    ),
+  );
+}
+
+/** An optional listing with a size limit would have failed a longer proof. */
+function leaveOutIfFull({ read, search, absence }: Inquiry, how: Setting): boolean {
+  if (!read.isOptional || !search.hasDisplaced || absence?.kind !== "unreadable") return false;
+  how.reader.application.habitsOf(read).isLeftOut = true;
+  how.onProgress(`warning: ${read.at}: ${absence.why}. ${read.name} is left out`);
+  return true;
+}
+
+/** The open writes that another read shows, or this one in part. */
+function begunWrites(own: Inquiry, all: readonly Inquiry[], how: Setting): readonly Write[] {
   const { application } = how.reader;
   const others = all.filter((other) => other !== own && !application.habitsOf(other.read).isEarly);
-  return own.open.filter(({ id }) => others.some(({ search }) => search.counts.has(id)));
+  const isShown = (id: number): boolean => others.some(({ search }) => search.counts.has(id));
+  return own.open.filter(({ id }) => isShown(id) || (all.length > 1 && own.search.partial.has(id)));
 }
 
 function answersOf(
@@ -113,20 +141,26 @@ function answersOf(
   { destroyed }: FailingRead,
   { reader }: Setting,
 ): Findings["answerFor"] {
-  const { rowsPerWrite } = reader.application.habitsOf(read);
+  const { rowsPerWrite, hasFixedRows } = reader.application.habitsOf(read);
+  const isUndisturbed = ({ isOpen, isRetried }: Write): boolean => !isOpen && !isRetried;
+  const keepsFixedRows =
+    hasFixedRows === true &&
+    required.filter(isUndisturbed).every(({ id }) => (search.counts.get(id) ?? 0) <= rowsPerWrite);
+  // If no other write has a row too many, one more is a part of a second copy.
+  const round = keepsFixedRows ? Math.ceil : Math.floor;
   const shared = sharedAddresses(read, required);
   return (write) => {
     const { id, doubt, isOpen } = write;
     if (isOpen && !search.canAsk(write)) return undefined;
     if (shared.has(id)) return { count: null, error: `${UNREADABLE}${SHARED_ADDRESS}` };
     const rows = search.counts.get(id);
-    if (rows !== undefined) return { count: Math.max(1, Math.floor(rows / rowsPerWrite)) };
+    if (rows !== undefined) return { count: Math.max(1, round(rows / rowsPerWrite)) };
     const ownDoubt = read.by === "reply" ? doubt : undefined;
     const why = absence?.kind === "unreadable" ? absence.why : ownDoubt;
     const error = search.errors.get(id) ?? (why && `${UNREADABLE}${why}`);
     if (destroyed?.has(id)) return { count: 0, error: `${DESTROYED}${error}` };
     if (error !== undefined) return { count: null, error };
-    return { count: 0 };
+    return search.partial.has(id) ? { count: 0, isPartial: true } : { count: 0 };
   };
 }
 

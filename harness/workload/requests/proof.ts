@@ -6,12 +6,13 @@
 
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/rate-limit.ts";
 import { HarnessError } from "../../support/errors.ts";
-import { type Exchange, lacking } from "./application.ts";
+import { type Exchange, lacking, type Write } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { formTargetOf, locationsLike } from "./redirects.ts";
+import { likenessOf } from "./reply-shape.ts";
 import type { Read } from "./request.ts";
-import { IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search, shapeOf } from "./search.ts";
+import { ABSENT, IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
 import { refusal } from "./transcript.ts";
 import { render } from "./variables.ts";
 
@@ -78,8 +79,24 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   const whole = await firstWrite(reader, readyMs);
   await forEachRead(async (read) => {
     if (whole !== null) await requireFound(reader, read, whole);
+    await learnAbsence(reader, read, cut);
     await learnWhetherEarly(reader, read);
   });
+}
+
+/** Learns how the read replies for a write that it does not have. Returns its search. */
+async function learnAbsence(reader: Reader, read: Read, write: Write): Promise<Search> {
+  const habits = reader.application.habitsOf(read);
+  const search = new Search(reader, read);
+  await search.look([write]);
+  const { reply, failure } = search.last ?? {};
+  if (!reply || read.by === "listing" || ABSENT.includes(reply.status)) return search;
+  if (!failure) habits.servesUnfinished = true;
+  else if (search.errors.has(write.id)) {
+    await search.look([write]);
+    habits.absentReplies.push(likenessOf(reply, search.last?.reply ?? reply));
+  }
+  return search;
 }
 
 /** @throws the error, unless it is the failed proof of an optional read */
@@ -140,7 +157,6 @@ async function requireFound(reader: Reader, read: Read, write: Exchange): Promis
 }
 
 async function requireNoEcho(reader: Reader, read: Read, write: Exchange): Promise<void> {
-  const { application } = reader;
   const id = nextId();
   const values = [...write.picked].map(
     ([part, value]) => [part, value.replaceAll(`${write.id}`, `${id}`)] as const,
@@ -149,11 +165,7 @@ async function requireNoEcho(reader: Reader, read: Read, write: Exchange): Promi
   const key = read.parts.filter(({ from }) => from === "id" || from === "write");
   // A file's bytes lack the id, so the same address would find the write that was made.
   if (read.content && render(key, id, picked) === render(key, write.id, write.picked)) return;
-  const search = new Search(reader, read);
-  await search.look([{ id, picked }]);
-  const { reply, failure } = search.last ?? {};
-  if (reply && failure && read.by !== "listing")
-    application.habitsOf(read).absentReply = { status: reply.status, shape: shapeOf(reply.body) };
+  const search = await learnAbsence(reader, read, { id, picked });
   if (!search.counts.has(id)) return;
   const why = `${read.at}: the read found id ${id}, which was never written`;
   const hint =
@@ -205,6 +217,7 @@ async function proveListing(reader: Reader, read: Read, readyMs: number): Promis
   const counts = writes.flatMap(({ id }) => search.listing.counts.get(id) ?? []);
   const median = counts.toSorted((left, right) => left - right)[counts.length >> 1] ?? 1;
   application.habitsOf(read).rowsPerWrite = median;
+  application.habitsOf(read).hasFixedRows = counts.every((count) => count === median);
   if (counts.length === writes.length) return;
   // An application that loses writes under a burst is for the run to report.
   const another = await search.addOne();

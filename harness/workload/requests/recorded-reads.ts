@@ -48,7 +48,9 @@ export function recordFindings(slot: Slot, all: readonly Findings[], writes: Rea
     if (answers.length === 0) continue;
     const shown = Object.fromEntries(answers.map(({ name, count }) => [name, count]));
     const ending = readEnding(write, answers, all.length > 1);
-    record(slot, readBack("read", String(write.id)), ending, { ...once, shown });
+    const partlyShown = answers.filter(({ isPartial }) => isPartial).map(({ name }) => name);
+    const details = { ...once, shown, ...(partlyShown.length > 0 && { partlyShown }) };
+    record(slot, readBack("read", String(write.id)), ending, details);
     once = {};
   }
 }

@@ -6,6 +6,7 @@
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
+import { isStartOf } from "./reply-shape.ts";
 import type { Read } from "./request.ts";
 import { type Reference, renderBytes } from "./variables.ts";
 
@@ -39,7 +40,7 @@ export const IN_FLIGHT = 8;
 /** An error quotes this much of a reply. */
 const BODY_MAX = 120;
 /** These say that there is no such write. Any other failure says nothing about it. */
-const ABSENT = [404, 410];
+export const ABSENT = [404, 410];
 
 export async function inParallel<Item>(
   items: readonly Item[],
@@ -51,11 +52,6 @@ export async function inParallel<Item>(
     for (const item of left) await act(item);
   };
   await Promise.all(Array.from({ length: lanes }, lane));
-}
-
-/** A body without its ids, times and request numbers. */
-export function shapeOf(body: string): string {
-  return body.replace(/[\da-f-]{8,}|\d+/gi, "0");
 }
 
 /** A redirect or a 4xx may be the fault of the request, as with an expired login or a rate limit. */
@@ -82,6 +78,8 @@ export class Search {
   readonly errors = new Map<number, string>();
   /** The last read of each of these writes got a reply, which was a failure. */
   readonly rejected = new Set<number>();
+  /** The last read of each of these open writes showed only a part. They are not in `counts`. */
+  readonly partial = new Set<number>();
   listing: Listing = { counts: new Map(), rows: 0 };
   /** A new row has pushed an old one out of the listing, which therefore has a size limit. */
   hasDisplaced = false;
@@ -92,13 +90,16 @@ export class Search {
   /** The values that the read takes from a write. */
   readonly #needs: readonly Reference[];
   readonly #answered = new Set<number>();
+  readonly #open: ReadonlySet<number>;
   /** The last read of each of these writes failed in the application. */
   readonly #failing = new Set<number>();
   #answeredAt = 0;
   /** When a write last appeared, or a read first answered for one. */
   #progressAt: number;
 
-  constructor(reader: Reader, read: Read, lanes = IN_FLIGHT) {
+  /** @param open the writes without an acknowledgement, which may be stored in part */
+  constructor(reader: Reader, read: Read, lanes = IN_FLIGHT, open: readonly Write[] = []) {
+    this.#open = new Set(open.map(({ id }) => id));
     this.#lanes = lanes;
     this.#needs = read.parts.flatMap((part) => (part.from === "write" ? part : []));
     this.#reader = reader;
@@ -155,7 +156,14 @@ export class Search {
 
   /** Reads found writes by their ids once more, since a second copy may have come late. */
   async countAgain(writes: readonly Write[]): Promise<void> {
-    if (this.#read.by === "id") await this.#askEach(writes.filter(({ id }) => this.counts.has(id)));
+    if (this.#read.by === "id" || this.#read.by === "step")
+      await this.#askEach(writes.filter(({ id }) => this.counts.has(id)));
+  }
+
+  /** Reads these writes as if they had never been found, since they may have been rolled back. */
+  async askAnew(writes: readonly Write[]): Promise<void> {
+    for (const { id } of writes) this.counts.delete(id);
+    await this.awaitAnswers(writes);
   }
 
   /**
@@ -242,6 +250,7 @@ export class Search {
       return;
     }
     const body = failure === null ? (reply?.body ?? "") : "";
+    this.partial.delete(first.id);
     if (this.#read.by === "listing") this.#takeListing(listingOf(body));
     else if (failure === null) this.#takeReply(exchange, body);
     this.#answeredAt = this.#reader.now();
@@ -258,19 +267,22 @@ export class Search {
   #meansAbsent({ reply }: Exchange, { isOpen = false }: Write): boolean {
     if (reply === null) return false;
     if (ABSENT.includes(reply.status)) return true;
-    const { absentReply } = this.#reader.application.habitsOf(this.#read);
-    const isUsual =
-      reply.status === absentReply?.status && shapeOf(reply.body) === absentReply.shape;
-    return isUsual && (reply.status < 300 || isOpen);
+    const { absentReplies } = this.#reader.application.habitsOf(this.#read);
+    return (reply.status < 300 || isOpen) && absentReplies.some((isLike) => isLike(reply));
   }
 
   #takeReply({ id, values, reply }: Exchange, body: string): void {
     const { content } = this.#read;
+    const file = content && renderBytes(content, id, values);
+    const bytes = reply?.bytes ?? Buffer.alloc(0);
     const count =
-      content === undefined
+      file === undefined
         ? idsIn(body).filter((found) => found === id).length
-        : Number(reply?.bytes?.equals(renderBytes(content, id, values)));
+        : Number(bytes.equals(file));
     if (count > (this.counts.get(id) ?? 0)) this.counts.set(id, count);
+    const { servesUnfinished } = this.#reader.application.habitsOf(this.#read);
+    const isPart = file !== undefined && count === 0 && isStartOf(bytes, file);
+    if (isPart && this.#open.has(id) && !servesUnfinished) this.partial.add(id);
   }
 
   #takeListing(listing: Listing): void {
@@ -279,7 +291,11 @@ export class Search {
     const hasDropped = [...before].some(([id, rows]) => (listing.counts.get(id) ?? 0) < rows);
     this.hasDisplaced ||= hasNew && hasDropped;
     this.listing = listing;
-    for (const [id, count] of listing.counts)
-      this.counts.set(id, Math.max(count, this.counts.get(id) ?? 0));
+    const { rowsPerWrite, hasFixedRows } = this.#reader.application.habitsOf(this.#read);
+    this.partial.clear();
+    for (const [id, count] of listing.counts) {
+      if (hasFixedRows && count < rowsPerWrite && this.#open.has(id)) this.partial.add(id);
+      else this.counts.set(id, Math.max(count, this.counts.get(id) ?? 0));
+    }
   }
 }

@@ -21,7 +21,9 @@ for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
   await t.test(`a retry that is read by ${Object.values(reads).join(", ")}`, async (t) => {
     const shop = new Ledger();
     const { checks, history } = await retried(shop, reads, [TABLES, null]);
-    t.match(checks, { durability: /^pass: 3 of 3/, duplicates: /^pass: .*each stored once/ });
+    const once =
+      reads.read === "/orders" ? /^pass: .*each stored once/ : /^pass: .*none shown twice/;
+    t.match(checks, { durability: /^pass: 3 of 3/, duplicates: once });
     t.same(brokenRules(history.lines), []);
     const [first, again] = invokesIn(history.lines).slice(2);
     t.has(again, { value: first?.value, role: "load", isRetry: true });
@@ -39,12 +41,35 @@ for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
 await t.test("a retry that acknowledges a half-done write has lost a part", async (t) => {
   const { checks } = await retried(new Ledger(), BY_ID, [["orders"], null]);
   t.match(checks, { lost: 1, durability: /^fail: .*nothing in "read-ledger"$/ });
-  t.notMatch(checks.atomicity ?? "", /^pass/);
+  t.notMatch(checks.atomicity ?? "", /none half done/);
 });
 
 await t.test("a retried write that every read shows is evidence of atomicity", async (t) => {
   const { checks } = await retried(new Ledger(), BY_ID, [TABLES, null]);
   t.match(checks, { atomicity: /^pass: 1 retried write, none half done/ });
+});
+
+await t.test("a retry that is refused after it has stored a part is a duplicate", async (t) => {
+  const duplicatesOf = async (second: Outcome[0]) => {
+    const shop = Object.assign(new Ledger(), { isIdempotent: false });
+    const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
+    await load.write(2);
+    shop.next.push([TABLES, null], [second, [409]]);
+    await load.write(1);
+    return (await load.judge()).duplicates;
+  };
+  t.match(await duplicatesOf(["ledger"]), /^fail: 1 of 1 .* 2 times in "read-ledger"/);
+  t.match(await duplicatesOf([]), /^pass: 1 retried/);
+});
+
+await t.test("a second copy of a write that was sent once hides no other", async (t) => {
+  const shop = Object.assign(new Ledger(), { isIdempotent: false });
+  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
+  shop.next.push([TABLES, [201]], [[...TABLES, ...TABLES], [201]]);
+  await load.write(2);
+  shop.next.push([TABLES, null]);
+  await load.write(1);
+  t.match(await load.judge(), { duplicates: /^unknown: .*Both may be stored twice/ });
 });
 
 await t.test("a reply that repeats the id shows no second copy", async (t) => {
