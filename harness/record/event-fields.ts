@@ -146,6 +146,8 @@ interface HarnessEvents {
   "written-back": { isDone: boolean; fromAtUs?: number };
   /** A reboot lost or emptied so many files that were written under load. */
   "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
+  /** The guest's files could not be listed, so `files-lost` may be missing. */
+  "files-not-listed": { when: "before" | "after" };
   /** At each boot of a compose guest: what its takeovers do. */
   "guest-boot": BootPlan;
   /** Why a compose guest is about to end. node/native/boot-failures.ts lists the codes. */

@@ -19,6 +19,8 @@ export interface Member {
   /** Absent until it starts. */
   readonly startedAt?: Micros;
   readonly exits: number;
+  /** How often it failed after it had run for long enough to count as up. */
+  readonly relapses: number;
   /** Of its last exit. */
   readonly status?: number | undefined;
   /** The member that keeps it `left-down`. */
@@ -30,8 +32,12 @@ export interface Member {
   readonly isListening?: boolean;
   /** In this boot or an earlier one. A first boot may end before a check's first turn. */
   readonly wasHealthy: boolean;
+  /** This boot follows a fault, and therefore runs each check at once. */
+  readonly isRebooted: boolean;
   readonly isRecreated?: boolean;
 }
+
+type Life = Omit<Member, "wasHealthy" | "isRebooted">;
 
 /** Stands for both hosts at Level 3, where the members keep their state through a takeover. */
 const IN_VM = "vm";
@@ -40,6 +46,8 @@ export class MemberStates {
   readonly #bySource = new Map<string, Map<string, Member>>();
   readonly #everHealthy = new Set<string>();
   #isInVm = false;
+  #hasFault = false;
+  #isRebooted = false;
 
   /** Those of the last boot on the host that has this event source. */
   on(source: string): readonly Member[] {
@@ -53,13 +61,18 @@ export class MemberStates {
 
   take(event: RunEvent): this {
     if (isEvent(event, "guest")) this.#isInVm = event.isCheckpointed === true;
-    if (event.what === "guest-mounted" && !this.#isInVm) this.#bySource.delete(event.source);
+    this.#hasFault ||= event.what === "fault" || event.what === "operator";
+    if (event.what === "guest-mounted" && !this.#isInVm) {
+      this.#bySource.delete(event.source);
+      this.#isRebooted = this.#hasFault;
+    }
     if (!isEvent(event, "guest-member")) return this;
     const key = this.#keyOf(event.source);
     const members = this.#bySource.get(key) ?? new Map<string, Member>();
     if (event.state === "healthy") this.#everHealthy.add(event.member);
     const wasHealthy = this.#everHealthy.has(event.member);
-    members.set(event.member, { ...changed(members.get(event.member), event), wasHealthy });
+    const life = changed(members.get(event.member), event);
+    members.set(event.member, { ...life, wasHealthy, isRebooted: this.#isRebooted });
     this.#bySource.set(key, members);
     return this;
   }
@@ -69,19 +82,25 @@ export class MemberStates {
   }
 }
 
-function changed(before: Member | undefined, change: Change): Omit<Member, "wasHealthy"> {
+function changed(before: Member | undefined, change: Change): Life {
   const { member: name, state, at, hasCheck, isServing, status, dependency } = change;
-  const waiting = { name, state: "waiting", since: at, exits: 0, hasCheck, isServing } as const;
+  const counts = { exits: 0, relapses: 0 };
+  const waiting = { name, state: "waiting", since: at, ...counts, hasCheck, isServing } as const;
   // At Level 3, the native set-up drops a layer, and the VM's boot follows.
   if (state === "waiting") return { ...waiting, isRecreated: before?.isRecreated === true };
-  const member: Omit<Member, "wasHealthy"> = before ?? waiting;
+  const member: Life = before ?? waiting;
   if (state === "recreated") return { ...member, isRecreated: true };
   if (state === "listening") return { ...member, isListening: true };
   const next = { ...member, state, since: at, dependency };
   if (state === "started") return { ...next, startedAt: at, isListening: false };
-  if (state === "restarting" || state === "exited")
-    return { ...next, status, exits: member.exits + 1 };
-  return next;
+  if (state !== "restarting" && state !== "exited") return next;
+  const isRelapse = status !== 0 && at - (member.startedAt ?? at) >= STARTED_AFTER_US;
+  return {
+    ...next,
+    status,
+    exits: member.exits + 1,
+    relapses: member.relapses + Number(isRelapse),
+  };
 }
 
 export function isRunning({ state }: Member): boolean {
@@ -105,8 +124,8 @@ export function isUp(member: Member, now: Micros): boolean {
   return now - (member.startedAt ?? now) >= STARTED_AFTER_US;
 }
 
-export function awaitsHealth({ state, hasCheck, wasHealthy }: Member): boolean {
-  return state === "started" && hasCheck === true && wasHealthy;
+export function awaitsHealth({ state, hasCheck, wasHealthy, isRebooted }: Member): boolean {
+  return state === "started" && hasCheck === true && (wasHealthy || isRebooted);
 }
 
 /** Why a member is not up. */

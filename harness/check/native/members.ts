@@ -31,6 +31,10 @@ export class MemberWatch {
   readonly missed = new Map<string, Member & { readonly why: string }>();
   /** The last member to come up, for each wait after a fault. */
   readonly lastUp: Member[] = [];
+  /** The present boot began after the last fault, which therefore cannot have damaged it. */
+  #isFreshBoot = false;
+  /** The members that failed after a long run even without a fault. */
+  readonly #unreliable = new Set<string>();
   #logs: NonNullable<StoredEvent<"members-awaited">["logs"]> = [];
 
   /** The members that nothing is known to be wrong with. */
@@ -48,7 +52,14 @@ export class MemberWatch {
     if (event.what === "operator" || (event.what === "fault" && event.state === "injected")) {
       this.endBaseline(event.at);
       this.miss(staysDown);
+      this.#isFreshBoot = false;
     }
+    if (event.what === "guest-mounted") this.#isFreshBoot = this.hasFault;
+    // The pair boots such a guest again, but Docker would leave the member down.
+    if (isEvent(event, "guest-exited") && this.#isFreshBoot && event.source === this.source)
+      this.miss(({ state }) => state === "exited", `. That ended the guest: ${event.why}`);
+    if (event.what === "guest-member" && this.hasFault)
+      this.miss(({ name, relapses }) => relapses > 1 && !this.#unreliable.has(name));
     if (!isEvent(event, "members-awaited")) return this;
     this.#logs = event.logs;
     if (!this.hasFault || event.outcome === "not-served") return this;
@@ -61,15 +72,16 @@ export class MemberWatch {
   endBaseline(at: Micros): void {
     if (this.hasFault) return;
     this.hasFault = true;
+    for (const { name, relapses } of this.expected) if (relapses > 0) this.#unreliable.add(name);
     for (const member of this.expected.filter((one) => isFailing(one, at)))
       this.failingBefore.set(member.name, this.#describe(member));
   }
 
-  miss(isMissing: (member: Member) => boolean): void {
+  miss(isMissing: (member: Member) => boolean, more = ""): void {
     for (const member of this.expected.filter(isMissing))
       this.missed.set(member.name, {
         ...member,
-        why: `On ${this.source}, ${this.#describe(member)}`,
+        why: `On ${this.source}, ${this.#describe(member)}${escapeControls(more)}`,
       });
   }
 
@@ -82,6 +94,9 @@ export class MemberWatch {
 
 /** Releases up to 0.10.0, which reported no `hasCheck`, did not wait after a restart. */
 function isFailing(member: Member, at: Micros): boolean {
+  // A worker may end itself after some jobs, to be started anew.
+  const isRecycled = member.exits === 1 && member.status === 0;
+  if (isRecycled && (member.state === "restarting" || isRunning(member))) return false;
   const hasRestarted = member.exits > 0 && member.hasCheck !== undefined;
   return !isUp(member, at) && (hasRestarted || !isRunning(member));
 }
@@ -109,12 +124,23 @@ export function checkMembers(
   return { checks: resultOf(watch, events), warnings, notes: describeLast(watch, events, writes) };
 }
 
+const NEVER_CHECKED =
+  "That check had not run before the fault, so it may never pass. Give it an interval of a minute or less";
+
+/** Only its health check speaks against it, and the first boot did not wait for that. */
+function wasNeverChecked({ state, exits, hasCheck, wasHealthy }: Member): boolean {
+  const isUnhealthy = state === "started" || state === "unhealthy";
+  return isUnhealthy && exits === 0 && hasCheck === true && !wasHealthy;
+}
+
 function resultOf(watch: MemberWatch, events: readonly RunEvent[]): readonly CheckResult[] {
   const name = "members";
   const missed = [...watch.missed.values()];
   if (missed.length > 0) {
     const hasEnded = missed.some((member) => member.exits > 0 || staysDown(member));
     const why = missed.map((member) => member.why).join(". ");
+    if (missed.every(wasNeverChecked))
+      return [{ name, verdict: "unknown", why: `${why}. ${NEVER_CHECKED}` }];
     return [{ name, verdict: "fail", why, concern: hasEnded ? "exits" : "time" }];
   }
   const { expected, failingBefore, states } = watch;

@@ -60,9 +60,13 @@ export function describeLostFiles(events: readonly RunEvent[]): readonly string[
       `The failover lost or emptied at least ${files} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
     );
   });
-  if (eventsNamed(events, "written-back").every(({ isDone }) => isDone === true)) return warnings;
-  return [
-    ...warnings,
-    "The guest's start-up writes could not be written back before a fault, so they were at risk too.",
-  ];
+  if (eventsNamed(events, "files-not-listed").length > 0)
+    warnings.push(
+      "The guest's changed files were too many to list, or took too long, so a failover may have lost some unnoticed.",
+    );
+  if (eventsNamed(events, "written-back").some(({ isDone }) => isDone !== true))
+    warnings.push(
+      "The guest's start-up writes could not be written back before a fault, so they were at risk too.",
+    );
+  return warnings;
 }

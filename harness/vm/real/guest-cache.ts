@@ -36,18 +36,21 @@ export function guestCacheOf(rig: Rig, nodes: Nodes, volumes: readonly GuestVolu
         .filter((host) => rig.alive(host) && !rig.isPaused(host))
         .flatMap((host) => nodes.bed.plan.vms.map((vm) => nodes.ask(host, { kind, vm }, withinMs))),
     ).catch(() => null);
-  const list = async (): Promise<readonly ChangedFile[] | undefined> => {
+  const list = async (when: "before" | "after"): Promise<readonly ChangedFile[] | undefined> => {
     const replies = (await askAll("list-guest-files", LIST_WITHIN_MS)) ?? [];
-    return replies.map(({ files }) => files).find((files) => v.is(FILES, files));
+    const listed = replies.map(({ files }) => files).find((files) => v.is(FILES, files));
+    if (listed === undefined) rig.report("files-not-listed", { when });
+    return listed;
   };
   let atRisk: readonly ChangedFile[] = [];
   return {
     writeBack: async (withinMs) => (await askAll("flush-guest", withinMs)) !== null,
     async noteFilesAtRisk() {
-      if (volumes.length > 0) atRisk = (await list())?.filter(({ isAtRisk }) => isAtRisk) ?? [];
+      if (volumes.length > 0)
+        atRisk = (await list("before"))?.filter(({ isAtRisk }) => isAtRisk) ?? [];
     },
     async reportLostFiles() {
-      const after = atRisk.length === 0 ? undefined : await list();
+      const after = atRisk.length === 0 ? undefined : await list("after");
       if (after === undefined) return;
       for (const lost of lostFilesOf(atRisk, after, volumes)) rig.report("files-lost", lost);
       atRisk = [];

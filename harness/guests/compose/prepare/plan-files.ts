@@ -72,12 +72,13 @@ function scriptOf(variables: Variables): string {
     .join("");
 }
 
-/** The members with ports that a set-up waits for, and all that they depend on. */
-function servingOf({ members }: Manifest): ReadonlySet<string> {
+/** The members with ports that a set-up waits for, and the servers that they depend on. */
+function servingOf({ members, forwards }: Manifest): ReadonlySet<string> {
+  const hasPort = (name: string): boolean => forwards.some(({ member }) => member === name);
   const serving = new Set<string>();
   for (const { name, needs, setUpPorts } of members.toReversed()) {
     if (setUpPorts.length === 0 && !serving.has(name)) continue;
-    for (const member of [name, ...Object.keys(needs)]) serving.add(member);
+    for (const member of [name, ...Object.keys(needs).filter(hasPort)]) serving.add(member);
   }
   return serving;
 }

@@ -94,4 +94,5 @@ await t.test("files that a reboot took are counted for each volume", async (t) =
   t.match(describeLostFiles(twice), [/at least 4 files .* volume files of app, .*add a read/]);
   t.same(describeLostFiles([event(1, "written-back", { isDone: true })]), []);
   t.match(describeLostFiles([event(1, "written-back", { isDone: false })]), [/could not be/]);
+  t.match(describeLostFiles([event(1, "files-not-listed", { when: "after" })]), [/unnoticed/]);
 });

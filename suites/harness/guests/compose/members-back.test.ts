@@ -146,6 +146,61 @@ await t.test("a member that was failing before any fault is named, not blamed", 
   });
 });
 
+await t.test("a worker that ends itself just before the fault is still judged", async (t) => {
+  const before = ["10 started", "35000 restarting 0", "35100 started"];
+  t.match((await failover(t, LOOP, { before })).checks, [{ verdict: "fail" }]);
+});
+
+await t.test("a check that the first boot left out must pass after the failover", async (t) => {
+  const never = await failover(t, STEADY, { hasCheck: true });
+  t.match(never.checks, [{ verdict: "unknown", why: /did not become healthy.*had not run/ }]);
+  const late = await failover(t, ["10 started", "15000 healthy"], { hasCheck: true });
+  t.match(late, { checks: [{ verdict: "pass" }], endedAt: 56_000 });
+});
+
+await t.test("a member that fails twice after long runs keeps restarting", async (t) => {
+  const slowLoop = (status: number, exits: number): Life => [
+    "10 started",
+    ...[12_000, 24_000]
+      .slice(0, exits)
+      .flatMap((ms) => [`${ms} restarting ${status}`, `${ms + 100} started`]),
+  ];
+  const verdictOf = async (after: Life, before = STEADY) => {
+    const script = [...boot(0, "a", before), faultAt(40_000), ...boot(41_000, "b", after)];
+    const { events, awaitFrom } = cluster(t, script);
+    await awaitFrom(80_000);
+    return checkMembers(events).checks[0]?.verdict;
+  };
+  t.equal(await verdictOf(slowLoop(1, 2)), "fail");
+  t.equal(await verdictOf(slowLoop(1, 1)), "pass", "one exit");
+  t.equal(await verdictOf(slowLoop(0, 2)), "pass", "a worker that ends itself");
+  t.equal(await verdictOf(slowLoop(1, 2), slowLoop(1, 1)), "pass", "it did so before the fault");
+});
+
+await t.test(
+  "a member whose exit ends the guest fails, although the next boot works",
+  async (t) => {
+    const ended = (ms: number, host: string) =>
+      event(ms, `host ${host}`, "guest-exited", { why: "stale pid file" });
+    const checksOf = async (script: readonly RunEvent[]) => {
+      const { events, awaitFrom } = cluster(t, [...script, ...boot(43_000, "b", STEADY)]);
+      await awaitFrom(44_000);
+      return checkMembers(events).checks;
+    };
+    const first = [...boot(0, "a", STEADY), faultAt(40_000)];
+    const failed = boot(41_000, "b", ["10 started", "900 exited 1"]);
+    t.match(await checksOf([...first, ...failed, ended(42_000, "b")]), [
+      { verdict: "fail", why: /worker exited with status 1.*ended the guest: stale pid file$/ },
+    ]);
+    const hit = [...boot(0, "a", ["10 started", "40100 exited 1"]), faultAt(40_000)];
+    t.match(
+      await checksOf([...hit, ended(40_200, "a")]),
+      [{ verdict: "pass" }],
+      "the fault hit it",
+    );
+  },
+);
+
 await t.test("each of several failovers counts, and is written back after a reply", async (t) => {
   const { events, awaitFrom, rig } = cluster(t, [
     ...boot(0, "a", STEADY),
