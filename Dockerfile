@@ -32,6 +32,9 @@ RUN if [ -n "$MOUNT_TOOLS" ] && ! command -v crun; then \
       apt-get update \
    && apt-get install -y --no-install-recommends busybox-static crun dnsmasq-base e2fsprogs iptables libnbd-bin \
    && rm -rf /var/lib/apt/lists; fi
+# AppArmor attaches the machine's profiles by path, also in an unconfined container. Docker's profile
+# would keep a program that has one from signalling the members, so these run from other paths.
+RUN if [ -n "$MOUNT_TOOLS" ]; then cp /bin/busybox /usr/bin/crun /usr/sbin/dnsmasq /usr/local/bin; fi
 COPY --from=emulator /vm /opt/faultline-vm
 COPY --from=build /app/package.json /app/LICENSE /app/
 COPY --from=build /app/node_modules /app/node_modules

@@ -37,6 +37,7 @@ services:
     environment:
       FAULTLINE_IN_COMPOSE: "1"
       FAULTLINE_PROJECT: ${COMPOSE_PROJECT_NAME:-}
+      FAULTLINE_FAILURE_TIMEOUT: ${FAULTLINE_FAILURE_TIMEOUT:-}
       FAULTLINE_START_TIMEOUT: ${FAULTLINE_START_TIMEOUT:-}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
     networks: [site-a, site-b, site-q, clients]

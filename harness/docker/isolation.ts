@@ -10,6 +10,7 @@ import {
   networkOwner,
   type ServiceConfig,
 } from "./file/deployment.ts";
+import { builderOf } from "./file/image-names.ts";
 import type { RunProject } from "./project.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -169,9 +170,8 @@ function serviceOf(node: ContainerNode, isolation: Isolation): Fields {
   const { deployment } = project;
   const { config } = node;
   const owner = networkOwner(deployment, node);
-  const services = Object.values(deployment.config.services);
-  const alike = services.filter((service) => service.image && service.image === node.image);
-  const builder = [config, ...alike].find(({ build }) => build !== undefined);
+  const built = builderOf(node.service, deployment.config);
+  const builder = built === undefined ? undefined : deployment.config.services[built];
   const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const shared = owner.networks.length === 0 ? "none" : `service:${owner.name}`;
   return {

@@ -11,7 +11,7 @@ import type { ClusterSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { isModulePath } from "../support/user-module.ts";
 import { checkpointed } from "./checkpointed.ts";
-import { isComposeGuest } from "./compose/read/name.ts";
+import { isComposeGuest, resolveGuest } from "./compose/read/name.ts";
 import { type GuestDefinition, moduleOf } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
 import { kv } from "./kv.ts";
@@ -58,10 +58,10 @@ export async function loadGuest(
 ): Promise<string | undefined> {
   if (guest === undefined) return undefined;
   if (!isModulePath(guest)) return guestOf({ guest }).name;
-  const path = resolve(cwd, guest);
+  const path = isComposeGuest(guest) ? resolveGuest(guest, cwd) : resolve(cwd, guest);
   if (isComposeGuest(path) && !loaded.has(path)) {
     // biome-ignore lint/style/noProcessEnv: Compose interpolates the user's environment
-    loaded.set(path, await loadServiceGuest(path, process.env));
+    loaded.set(path, await loadServiceGuest(path, cwd, process.env));
   }
   if (!loaded.has(path)) {
     const taken = GUESTS.map(({ name }) => name);

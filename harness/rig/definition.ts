@@ -191,6 +191,10 @@ export interface Entrance {
   readonly publishedUrl?: string;
   /** Where the port was found, such as `its health check`. */
   readonly evidence: string;
+  /** Of an HTTP server. */
+  readonly service?: string;
+  /** Nothing in the file makes another entrance likelier. */
+  readonly isTied?: boolean;
 }
 
 export interface ServiceFacts {

@@ -13,7 +13,7 @@ const HINTS: Readonly<Record<string, (member: string) => string>> = {
     "The members' files could not be laid out on the mirror. Check that it has space, that each bound path exists, and that the engine's kernel has overlayfs.",
   "vm-disks": () =>
     "Free space on the Docker engine (`docker system df`), then run `docker compose down` and `up`.",
-  vm: () => `The VM failed before its members started. Raise the option memoryMB. ${REPORT}`,
+  vm: () => `The VM failed before its members started. Raise --option memoryMB. ${REPORT}`,
   supervisor: () =>
     `A step of Faultline's supervisor failed. Check the free memory and disk space of the Docker engine. ${REPORT}`,
 };

@@ -43,7 +43,10 @@ export function guestOf(
   );
   return chooseMembers({
     file: `${folder}/compose.yml`,
-    override: undefined,
+    files: [`${folder}/compose.yml`],
+    named: [`${folder}/compose.yml`],
+    cwd: folder,
+    inactive: [],
     listed,
     compose: ["compose"],
     config: v.parse(configSchema, { name: "shop", services: Object.fromEntries(given) }),

@@ -215,7 +215,9 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .addOption(MISMATCH)
     .option(...OUT)
     .action(async ({ cluster: name = "demo", ...rest }) => {
-      const options = { ...rest, name };
+      // A compose file cannot leave a flag out, and the default depends on the level and distance.
+      const failureTimeout = rest.controller && shell.env["FAULTLINE_FAILURE_TIMEOUT"];
+      const options = { ...(failureTimeout && { failureTimeout }), ...rest, name };
       const { upCommand } = await import("./up-command.ts");
       end(await upCommand(options, shell));
     });

@@ -63,7 +63,7 @@ function qualifyApplication(
 ): void {
   if (envFile !== undefined)
     throw new UsageError("--env-file does not work with --guest", "Set COMPOSE_ENV_FILES instead.");
-  if (!["run", "sim", "limits"].includes(command.name()))
+  if (!["run", "sim", "limits", "init"].includes(command.name()))
     throw new UsageError(`${command.name()} --guest does not take --without`, "Leave it out.");
   const services = [option?.["without"] ?? [], ...without].flat().join(",");
   command.setOptionValue("option", { ...option, without: services });

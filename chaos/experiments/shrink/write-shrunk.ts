@@ -43,7 +43,13 @@ export const SHRUNK_FOLDER = "shrunk";
 /** A plan cannot load users' files, so a command must name them. Each flag follows a space. */
 export function fileFlagsOf({ topology, workload }: Plan, cwd: string): string {
   const { system = "", guest = "" } = topology;
-  const shown = (name: string): string => (isUrl(name) ? name : shortPath(name, cwd));
+  const shown = (name: string): string =>
+    isUrl(name)
+      ? name
+      : name
+          .split(/,(?=\/)/)
+          .map((path) => shortPath(path, cwd))
+          .join();
   return Object.entries({ system, guest, workload: workload.name })
     .filter(([flag, name]) => (flag === "system" ? isModulePath(name) : isModulePath(name)))
     .flatMap(([flag, name]) =>

@@ -41,6 +41,7 @@ import {
   chooseMembers,
   levelOf,
 } from "../../../harness/guests/compose/read/members.ts";
+import { composeOfRun } from "../../../harness/guests/compose/read/source.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
 import { notesOnVmOptions } from "../../../harness/guests/service/in-vm.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
@@ -124,10 +125,14 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
     clientPort: ports.outline.ports[0] ?? 0,
     members: guest.members.map(({ name }) => name),
   };
-  const started = inProject({ ...guest, files: [guest.file] }, context, async (project) => {
-    await project.docker("volume", "create", ROOTS_VOLUME);
-    return startAlone(project, alone, spec, context);
-  });
+  const started = inProject(
+    { ...guest, compose: composeOfRun(guest) },
+    context,
+    async (project) => {
+      await project.docker("volume", "create", ROOTS_VOLUME);
+      return startAlone(project, alone, spec, context);
+    },
+  );
   return { ...(await started), around: { services, site: null } };
 }
 

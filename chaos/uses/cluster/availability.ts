@@ -3,9 +3,11 @@
  * serves while clients at some site get replies. It is redundant if they would also be served after
  * the loss of either host.
  */
+
 import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
 import { isCut } from "../../faults/link-cuts.ts";
+import { STEPS } from "./commands.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 type Reported = Pick<VmStatus, "active" | "hosts"> & { readonly health: readonly HostHealth[] };
@@ -101,6 +103,6 @@ function obstacleOf(
     return { detail, hint: "Both hosts need a quorum service for that." };
   return {
     detail: `${detail}: its peer is pre-elected, as when heartbeats are confirmed too late or a quorum service is out of reach`,
-    hint: "Repair the links, or start the cluster with a longer --failure-timeout.",
+    hint: `Repair the links, or ${STEPS.longerTimeout}.`,
   };
 }

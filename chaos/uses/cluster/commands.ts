@@ -28,8 +28,31 @@ export function commandAt(words: string, { isInCompose, out, cluster }: CommandP
   ].join(" ");
 }
 
+const INIT_AGAIN = "run the `init` command from the top of faultline.yml again";
+const UP_AGAIN = "then `docker compose up -d --wait`";
+
+/** Steps that change a setting. Under Docker Compose the user gives no flags to `faultline up`. */
+export const STEPS = {
+  longerTimeout: "start the cluster with a longer --failure-timeout",
+  moreMemory: "Start the cluster again with a higher --option memoryMB",
+  largerVolume: ", or start a new cluster with a larger volume",
+  slowerDisk: ", or raise the policy slowDiskMs",
+  initAgain: INIT_AGAIN,
+} as const;
+const STEPS_IN_COMPOSE = [
+  [
+    STEPS.longerTimeout,
+    `put a longer timeout into .env, such as FAULTLINE_FAILURE_TIMEOUT=2s, ${UP_AGAIN}`,
+  ],
+  [STEPS.moreMemory, `Give it more: ${INIT_AGAIN} with --option memoryMB=2048, ${UP_AGAIN}`],
+  [STEPS.largerVolume, ""],
+  [STEPS.slowerDisk, ""],
+] as const;
+
 export function withCommandsAt(text: string, place: CommandPlace): string {
-  return text.replace(
+  const steps = place.isInCompose === true ? STEPS_IN_COMPOSE : [];
+  const adapted = steps.reduce((hint, [usual, own]) => hint.replace(usual, own), text);
+  return adapted.replace(
     /`faultline ([^`]+)`/g,
     (_, words: string) => `\`${commandAt(words, place)}\``,
   );

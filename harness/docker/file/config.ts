@@ -75,23 +75,48 @@ function parseYaml(text: string): unknown {
   return document.toJS();
 }
 
+/**
+ * The values that Compose takes from the shell and from the env files of a folder. Each is empty if
+ * it is not set, or if Compose cannot read those files: `readConfig` then says why.
+ */
+export async function readVariables(
+  command: CommandLine,
+  folder: string,
+  names: readonly string[],
+  env: Env,
+): Promise<readonly string[]> {
+  const probe = { image: "probe", command: names.map((name) => `\${${name}:-}`) };
+  const place = ["-p", "probe", "--project-directory", folder, "-f", "-"];
+  const { isOk, stdout } = await attemptWith(env)(
+    [...command, ...place, "config", "--format", "json"],
+    { input: JSON.stringify({ services: { probe } }), withinMs: WITHIN_MS },
+  );
+  if (!isOk) return [];
+  const { services } = v.parse(configSchema, JSON.parse(stdout.replaceAll("$$", "$")));
+  return [services["probe"]?.command ?? []].flat();
+}
+
 interface Reading {
   readonly env: Env;
   readonly redact: (text: string) => string;
   /** Further flags of `docker compose config`. */
   readonly flags?: readonly string[];
+  /** Turns Compose's complaint into the error. By default the first file is called invalid. */
+  readonly invalid?: (why: string) => HarnessError;
+}
+
+function invalidFile(file: string | undefined, why: string): HarnessError {
+  return new HarnessError("BAD_SCENARIO", `${file} is not a valid compose file: ${why}`, {
+    hint: "Check it with `docker compose config`.",
+  });
 }
 
 /** @throws HarnessError BAD_SCENARIO with Compose's own complaint */
 export async function readConfig(
   command: CommandLine,
   files: readonly string[],
-  { env, redact, flags = [] }: Reading,
+  { env, redact, flags = [], invalid = (why) => invalidFile(files[0], why) }: Reading,
 ): Promise<Config> {
-  const invalid = (why: string): HarnessError =>
-    new HarnessError("BAD_SCENARIO", `${files[0]} is not a valid compose file: ${why}`, {
-      hint: "Check it with `docker compose config`.",
-    });
   const named = files.flatMap((file) => ["-f", file]);
   const asJson = await run([...command, ...named, "config", ...flags, "--format", "json"], env);
   const isYaml = !asJson.isOk && asJson.stderr.includes("MarshalJSON");

@@ -42,6 +42,7 @@ const buildSchema = v.looseObject({
 
 const serviceSchema = v.looseObject({
   image: text,
+  platform: text,
   build: v.optional(buildSchema),
   ulimits,
   mem_limit: size,

@@ -16,7 +16,7 @@ const KINDS = {
   /** It only shows or copies what a store holds. */
   viewer: wordsIn(`adminer pg(admin|web|hero|badger) pev phpmyadmin pma mongo-?express dbgate
     redis-?(commander|insight) cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper`),
-  tool: wordsIn(`mail(hog|pit|dev|catcher|crab|slurper|server)? smtp(4dev)? postfix inbucket
+  tool: wordsIn(`mail(hog|pit|dev|catcher|crab|slurper|server)? smtp(4dev)? postfix inbucket greenmail
     prometheus grafana alertmanager loki promtail tempo jaeger(tracing)? zipkin otel opentelemetry
     kibana logstash filebeat fluent(d|-bit) telegraf cadvisor netdata dozzle portainer watchtower
     autoheal flower bull-?board swagger(api)? keycloak vault consul eureka localstack azurite

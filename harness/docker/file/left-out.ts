@@ -5,6 +5,7 @@
 import { HarnessError } from "../../support/errors.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { Config, ServiceConfig } from "./deployment.ts";
+import { builderOf } from "./image-names.ts";
 
 export function replicasOf({ deploy, scale }: Pick<ServiceConfig, "deploy" | "scale">): number {
   return deploy?.replicas ?? scale ?? 1;
@@ -33,15 +34,24 @@ export function withoutIdle(config: Config, leftOut: readonly string[]): Config 
   }
   const needed = new Map(running);
   // The loop also visits the bases that it adds.
-  for (const [, user] of needed) {
+  for (const [userName, user] of needed) {
     const contexts = Object.values(user.build?.additional_contexts ?? {});
     for (const [name, { image, build }] of idle) {
-      const isImage = image !== undefined && image === user.image && user.build === undefined;
+      const isImage = builderOf(userName, config) === name;
       if (build !== undefined && (isImage || contexts.includes(`service:${name}`)))
         needed.set(name, { ...NOTHING, ...(image && { image }), build, scale: 0 });
     }
   }
   return { ...config, services: Object.fromEntries(needed) };
+}
+
+/** These services, and those that cannot run without the network, processes or volumes of one. */
+export function withLodgers({ services }: Config, names: Iterable<string>): readonly string[] {
+  const found = new Set(names);
+  for (const host of found)
+    for (const [name, service] of Object.entries(services))
+      if (hostsOf(service).includes(host)) found.add(name);
+  return [...found];
 }
 
 const NOTHING = {

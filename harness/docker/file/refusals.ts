@@ -4,6 +4,7 @@
  */
 import { readdirSync, realpathSync, statSync } from "node:fs";
 import type { Config, ServiceConfig } from "./deployment.ts";
+import { withLodgers } from "./left-out.ts";
 
 const HOST = "gives it access to this machine";
 const NAMESPACES = ["pid", "ipc", "uts", "userns_mode", "cgroup"];
@@ -36,6 +37,14 @@ export function refusalsOf({ services, secrets, configs }: Config): readonly str
     },
   );
   return [...ofServices, ...ofFiles];
+}
+
+/** The services that a run must leave out: those with a refusal, and those that live in one. */
+export function refusedServicesOf(config: Config): readonly string[] {
+  const refused = Object.entries(config.services)
+    .filter(([, service]) => ofFields(service).length + ofMounts(service).length > 0)
+    .map(([name]) => name);
+  return withLodgers(config, refused);
 }
 
 function isSet(value: unknown): boolean {

@@ -4,6 +4,7 @@
  * `hideSecrets`.
  */
 
+import { dirname, resolve } from "node:path";
 import { unescape as decoded } from "node:querystring";
 import { hideMatches } from "../../../node/native/secrets.ts";
 import { addSecretPattern, literalPattern } from "../../support/secrets.ts";
@@ -53,6 +54,8 @@ const BEFORE_PASSWORD = String.raw`(?<=://[^\s/:@]*:|(?:[Pp]ass|PASS|[Ss]ecret|S
 /** An escape, a colour code or the flag `-p` ends a word too. */
 const WORD_START = String.raw`(?:(?<![A-Za-z\d])|(?<=%[\dA-F]{2}|\\[nrt]|\[[\d;]*m|(?<!\w)-[ap]))`;
 const WORD_END = String.raw`(?![A-Za-z\d])`;
+/** It starts with `/`, `./` or `../`, and is no part of a URL. */
+const PATH_WORD = /(?<![\w/.}-])\.{0,2}(?:\/[\w.-]+)+/g;
 /** Shorter values, such as `1` or `on`, are everywhere in a log. */
 const LENGTH_MIN = 3;
 
@@ -64,6 +67,7 @@ const LENGTH_MIN = 3;
  */
 export function redactorOf(given: Given, env: Env, config?: Settings): (text: string) => string {
   const { text: source, variables: ofFiles } = sourcesOf(given, env);
+  const paths = pathsSpelledIn(source, dirname(given.files[0] ?? ""));
   const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
   const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));
   const ofShell = Object.entries(env).filter(([name]) => used.has(name));
@@ -79,9 +83,9 @@ export function redactorOf(given: Given, env: Env, config?: Settings): (text: st
     ...variablesOf(config),
   ];
   const unused = Object.entries(env).filter(([name]) => isSecretName(name));
-  const ofStack = patternsOf(variables, source, config);
+  const ofStack = patternsOf(variables, { source, paths }, config);
   // Docker or a client may quote the shell's other secrets, but no container gets them.
-  const ofCaller = patternsOf(unused, source, config);
+  const ofCaller = patternsOf(unused, { source, paths }, config);
   if (config !== undefined) {
     for (const pattern of ofStack) addSecretPattern(pattern);
     for (const pattern of ofCaller) addSecretPattern(pattern, false);
@@ -89,10 +93,16 @@ export function redactorOf(given: Given, env: Env, config?: Settings): (text: st
   return (text) => hideMatches(text, [...ofStack, ...ofCaller]);
 }
 
+/** The project's folder, and each word of its files that is a path, also as Compose resolves it. */
+function pathsSpelledIn(source: string, project: string): readonly string[] {
+  const words = source.match(PATH_WORD) ?? [];
+  return [...new Set([project, ...words, ...words.map((word) => resolve(project, word))])];
+}
+
 /** One pattern for all secrets among the variables, or none. */
 function patternsOf(
   variables: readonly Variable[],
-  source: string,
+  { source, paths }: { readonly source: string; readonly paths: readonly string[] },
   config: Settings | undefined,
 ): readonly RegExp[] {
   const secrets = variables.flatMap(([name, value]) =>
@@ -108,7 +118,7 @@ function patternsOf(
     .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), encoded(secret)]);
   const patterns = [...new Set(forms)]
     .sort((left, right) => right.length - left.length)
-    .map((secret) => patternOf(secret, COMMON.test(secret) || names.includes(secret)));
+    .map((secret) => patternOf(secret, COMMON.test(secret) || names.includes(secret), paths));
   return patterns.length === 0 ? [] : [new RegExp(patterns.join("|"), "g")];
 }
 
@@ -165,11 +175,20 @@ function secretsIn(name: string, value: string, source: string): readonly string
   return isSetting ? inner : [...inner, ...[value, ...value.split("\n")].filter(isForeign)];
 }
 
-/** A secret that could be part of a word or a number is hidden only where it stands alone. */
-function patternOf(secret: string, isCommon: boolean): string {
+/**
+ * A secret that could be part of a word or a number is hidden only where it stands alone. In a path
+ * that the files spell out it is a folder's name, and hiding it there would reveal it.
+ */
+function patternOf(secret: string, isCommon: boolean, paths: readonly string[]): string {
   const literal = literalPattern(secret);
   if (!isCommon && !/^([A-Z]?[a-z]{1,11}|\d{1,7}|\w{1,5})$/.test(secret)) return literal;
-  return `(?=${literal})${isCommon ? BEFORE_PASSWORD : WORD_START}${literal}${WORD_END}`;
+  if (isCommon) return `(?=${literal})${BEFORE_PASSWORD}${literal}${WORD_END}`;
+  const alone = new RegExp(`${WORD_START}${literal}${WORD_END}`, "g");
+  const starts = paths.flatMap((path) =>
+    [...path.matchAll(alone)].map(({ index }) => literalPattern(path.slice(0, index))),
+  );
+  const inPath = String.raw`(?<!(?<![\w/.-])(?:${[...new Set(starts)].join("|")}))`;
+  return `(?=${literal})${starts.length === 0 ? "" : inPath}${alone.source}`;
 }
 
 function encoded(text: string): string {

@@ -19,6 +19,12 @@ export interface Given {
 
 export type Variable = readonly [name: string, value: string | null | undefined];
 
+export interface Layer {
+  readonly file: string;
+  /** Its relative paths start here. */
+  readonly folder: string;
+}
+
 export interface Sources {
   /** The compose files, with those that they include or extend. */
   readonly text: string;
@@ -26,6 +32,10 @@ export interface Sources {
   readonly variables: readonly Variable[];
   /** The paths of those compose files. */
   readonly files: readonly string[];
+  /** Those that Compose merges, in that order: each follows the files that it includes. */
+  readonly layers: readonly Layer[];
+  /** The names of their services. */
+  readonly services: readonly string[];
   /** The paths of the project's and the services' env files, and of the secrets. Some may not exist. */
   readonly envFiles: readonly string[];
   readonly secretFiles: readonly string[];
@@ -47,61 +57,86 @@ export function contentOf(path: string | undefined): string {
   }
 }
 
-/**
- * Follows `include` and `extends`. It misses a remote include, and one whose path has a variable.
- */
+/** Follows `include` and `extends`. It misses a remote include. */
 export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const project = dirname(files[0] ?? "");
   const named = [...envFile, ...(env["COMPOSE_ENV_FILES"]?.split(",") ?? [])];
   const envFiles = new Set(
     [...named, ".env", resolve(project, ".env")].map((path) => resolve(path)),
   );
+  const values = { ...Object.fromEntries([...envFiles].flatMap(variablesInFile)), ...env };
   const texts = new Map<string, string>();
-  const mentioned: string[] = [];
-  const ofServices: string[] = [];
-  const secretFiles: string[] = [];
-  const dockerfiles: string[] = [];
-  const visit = (file: string, folder: string): void => {
-    if (texts.has(file)) return;
+  const layers: Layer[] = [];
+  const found: NamedFiles[] = [];
+  const visit = (file: string, folder: string, isMerged: boolean): void => {
+    if (isMerged ? layers.some((layer) => layer.file === file) : texts.has(file)) return;
+    const isNew = !texts.has(file);
     texts.set(file, contentOf(file));
-    const paths = (value: unknown): readonly string[] =>
-      [value].flat().flatMap((file) => (typeof file === "string" ? resolve(folder, file) : []));
-    const filledIn = (value: unknown): readonly string[] =>
-      paths(typeof value === "string" && interpolated(value, env).replace(/^~(?=\/)/, homedir));
-    const { include, services, secrets, configs } = fieldsOf(parsed(texts.get(file) ?? ""));
-    for (const grant of [secrets, configs].flatMap((all) => Object.values(fieldsOf(all))))
-      mentioned.push(...paths(fieldsOf(grant)["file"]));
-    mentioned.push(...paths(Object.values(fieldsOf(services)).flatMap(filesOfService)));
-    for (const secret of Object.values(fieldsOf(secrets)))
-      secretFiles.push(...filledIn(fieldsOf(secret)["file"]));
-    for (const entry of Object.values(fieldsOf(services)).flatMap((it) => fieldsOf(it)["env_file"]))
-      ofServices.push(...filledIn(fieldsOf(entry)["path"] ?? entry));
-    dockerfiles.push(
-      ...Object.values(fieldsOf(services)).flatMap((service) => dockerfileOf(service, folder)),
-    );
-    for (const entry of [include ?? []].flat()) {
+    const paths = (value: unknown): readonly string[] => pathsIn(value, folder, values);
+    const document = fieldsOf(parsed(texts.get(file) ?? ""));
+    found.push(namedFilesOf(document, folder, values));
+    for (const entry of isNew ? [document["include"] ?? []].flat() : []) {
       const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);
       const [inner = dirname(paths(path)[0] ?? file)] = paths(given);
       for (const it of [...paths(own), resolve(inner, ".env")]) envFiles.add(it);
-      for (const it of paths(path)) visit(it, inner);
+      for (const it of paths(path)) visit(it, inner, isMerged);
     }
-    for (const service of Object.values(fieldsOf(services)))
+    if (isMerged) layers.push({ file, folder });
+    for (const service of Object.values(fieldsOf(document["services"])))
       for (const it of paths(fieldsOf(fieldsOf(service)["extends"])["file"]))
-        visit(it, dirname(it));
+        visit(it, dirname(it), false);
   };
-  for (const file of files) visit(file, project);
-  // Compose also reads a byte order mark and `NAME: value`.
-  const read = (path: string) =>
-    parseEnv(contentOf(path).replace(/^\ufeff?[ \t]*([\w.-]+)[ \t]*(?:=|: )/gm, "$1="));
-  const variables = [...envFiles].flatMap((path) => Object.entries(read(path)));
+  for (const file of files) visit(file, project, true);
+  const services = layers.flatMap(({ file }) =>
+    Object.keys(fieldsOf(fieldsOf(parsed(texts.get(file) ?? ""))["services"])),
+  );
   return {
     text: [...texts.values()].join("\n"),
-    variables,
+    variables: [...envFiles].flatMap(variablesInFile),
     files: [...texts.keys()],
-    envFiles: [...new Set([...envFiles, ...ofServices])],
-    secretFiles,
-    dockerfiles,
-    privateFiles: [...envFiles, ...mentioned],
+    layers,
+    services: [...new Set(services)],
+    envFiles: [...new Set([...envFiles, ...found.flatMap((it) => it.envFiles)])],
+    secretFiles: found.flatMap((it) => it.secretFiles),
+    dockerfiles: found.flatMap((it) => it.dockerfiles),
+    privateFiles: [...envFiles, ...found.flatMap((it) => it.privateFiles)],
+  };
+}
+
+/** Compose also reads a byte order mark and `NAME: value`. */
+function variablesInFile(path: string): readonly (readonly [string, string | undefined])[] {
+  const text = contentOf(path).replace(/^\ufeff?[ \t]*([\w.-]+)[ \t]*(?:=|: )/gm, "$1=");
+  return Object.entries(parseEnv(text));
+}
+
+function pathsIn(value: unknown, folder: string, values: Env): readonly string[] {
+  return [value]
+    .flat()
+    .filter((path) => typeof path === "string")
+    .map((path) => resolve(folder, interpolated(path, values).replace(/^~(?=\/)/, homedir)));
+}
+
+type NamedFiles = Pick<Sources, "envFiles" | "secretFiles" | "dockerfiles" | "privateFiles">;
+
+function namedFilesOf(document: Fields, folder: string, values: Env): NamedFiles {
+  const entriesOf = (section: string): readonly Fields[] =>
+    Object.values(fieldsOf(document[section])).map(fieldsOf);
+  const filesOf = (section: string): readonly unknown[] =>
+    entriesOf(section).map((it) => it["file"]);
+  const services = entriesOf("services");
+  const envFiles = services
+    .flatMap((service) => service["env_file"])
+    .map((entry) => fieldsOf(entry)["path"] ?? entry);
+  const mentioned = [
+    ...filesOf("secrets"),
+    ...filesOf("configs"),
+    ...services.flatMap(filesOfService),
+  ];
+  return {
+    envFiles: pathsIn(envFiles, folder, values),
+    secretFiles: pathsIn(filesOf("secrets"), folder, values),
+    dockerfiles: services.flatMap((service) => dockerfileOf(service, folder)),
+    privateFiles: pathsIn(mentioned, folder, values),
   };
 }
 
@@ -136,6 +171,8 @@ export function parsed(text: string): unknown {
   }
 }
 
-export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+type Fields = Readonly<Record<string, unknown>>;
+
+export function fieldsOf(value: unknown): Fields {
   return typeof value === "object" ? { ...value } : {};
 }

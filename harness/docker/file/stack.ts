@@ -8,12 +8,12 @@ import { HarnessError } from "../../support/errors.ts";
 import { escapeLines } from "../../support/input/escape.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import { splitSystem } from "../../support/system-flags.ts";
-import { composePaths, findComposeProgram, readConfig, withOverride } from "./config.ts";
+import { composePaths } from "./config.ts";
 import type { Config, ContainerNode, Deployment, Env } from "./deployment.ts";
 import { replicasOf, withoutIdle } from "./left-out.ts";
+import { readModel } from "./model.ts";
 import { findPublished, isThisMachine, listPublished, type ServiceAddress } from "./published.ts";
-import { refusalsOf } from "./refusals.ts";
-import { redactorOf } from "./secrets.ts";
+import { refusalsOf, refusedServicesOf } from "./refusals.ts";
 
 export interface Stack extends Deployment {
   readonly nodes: readonly StackNode[];
@@ -44,19 +44,16 @@ const RESERVED = ["active", "all", "same", "other", "workload", ...Object.values
  * @throws HarnessError BAD_SCENARIO, NO_DOCKER
  */
 export async function readStack(system: string, cwd: string, env: Env): Promise<Stack> {
-  const { files: typed, envFile, without } = splitSystem(system);
-  const files = withOverride(composePaths(typed, cwd));
-  const flags = envFile.flatMap((path) => ["--env-file", path]);
-  const compose = [...(await findComposeProgram(env)), ...flags] as const;
-  const given = { files, envFile };
-  const whole = await readConfig(compose, files, { env, redact: redactorOf(given, env) });
-  const hideOwn = redactorOf(given, env, whole);
-  const redact = (text: string): string => hideOwn(hideSecrets(text));
+  const { files: typed, envFile, without: leftOut } = splitSystem(system);
+  const model = await readModel({ files: composePaths(typed, cwd), envFile, cwd }, env);
+  const { files, compose, config, inactive } = model;
+  const redact = (text: string): string => model.redact(hideSecrets(text));
+  const without = leftOut.filter((name) => !inactive.includes(name));
   const howToChange = [
     "To change a service, add a second file: --system compose.yml,test.yml",
     "There, a list such as volumes is replaced only with `!override` or `!reset`.",
   ];
-  return testableStack(whole, { files, compose, redact, without, howToChange });
+  return testableStack(config, { files, compose, redact, without, howToChange });
 }
 
 interface Choice extends Pick<Stack, "files" | "compose" | "redact"> {
@@ -72,13 +69,10 @@ export function testableStack(whole: Config, choice: Choice): Stack {
   const { files, compose, redact, without, needed = [], howToChange } = choice;
   const config = withoutIdle(whole, without);
   const nodes = nodesOf(config);
-  const refusals = refusalsOf(config);
-  const problems = [...refusals, ...problemsOf(nodes)];
+  const problems = [...refusalsOf(config), ...problemsOf(nodes)];
   if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
   const list = escapeLines(redact(problems.map((problem) => `\n  ${problem}`).join("")));
-  const refused = Object.keys(config.services).filter(
-    (name) => !needed.includes(name) && refusals.some((refusal) => refusal.startsWith(`${name}: `)),
-  );
+  const refused = refusedServicesOf(config).filter((name) => !needed.includes(name));
   const canLeaveOut = refused.length > 0 && nodes.some((node) => !refused.includes(node.service));
   const hint = [
     ...(canLeaveOut ? [`If the test can do without: --without ${refused.join(",")}`] : []),

@@ -75,7 +75,11 @@ export function recordedService(guest: string): ServiceGuest {
  *
  * @throws HarnessError BAD_SCENARIO, NO_DOCKER
  */
-export async function loadServiceGuest(guest: string, env: Env): Promise<ServiceGuest> {
+export async function loadServiceGuest(
+  guest: string,
+  cwd: string,
+  env: Env,
+): Promise<ServiceGuest> {
   const described = env[OUTLINE_VARIABLE];
   if (described !== undefined) {
     const outline = JSON.parse(described) as Outline;
@@ -89,7 +93,7 @@ export async function loadServiceGuest(guest: string, env: Env): Promise<Service
     };
   }
   const { readSource } = await import("../compose/read/source.ts");
-  const source = await readSource(guest, env, { isIsolated: true });
+  const source = await readSource(guest, env, { cwd, isIsolated: true });
   const clientWith = (options: Options): string =>
     defaultClientOf(chooseMembers(source, options), []);
   // That of several members depends on `--without` and on the requests.
@@ -113,7 +117,7 @@ export async function loadServiceGuest(guest: string, env: Env): Promise<Service
 function requireContainersFor(wanted: number, { level = 2 }: Outline): void {
   if (wanted === level || (wanted === 2 && level === 3)) return;
   throw new HarnessError("BAD_SCENARIO", `faultline.yml was written for Level ${level}`, {
-    hint: `Run its \`faultline init\` again with --level ${wanted}.`,
+    hint: `Run the \`init\` command from its top again, with --level ${wanted}.`,
   });
 }
 

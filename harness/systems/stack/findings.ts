@@ -149,7 +149,7 @@ function checkCapacity(events: readonly RunEvent[]): readonly CheckResult[] {
   return eventsNamed(events, name).map(({ slots = 0, fresh = 0, waitedMs = 0 }) => {
     const served = `it serves ${counted(slots, "request")} at once`;
     if (slots >= fresh) return { name, verdict: "pass", why: `${served}, as a fresh copy does` };
-    const why = `${served} and refuses more, while a fresh copy serves ${fresh}; that did not change in ${Math.round(waitedMs / 1_000)} s (option drainMs). A pool may leak on errors`;
+    const why = `${served} and refuses more, while a fresh copy serves ${fresh}; that did not change in ${Math.round(waitedMs / 1_000)} s (--workload-option drainMs). A pool may leak on errors`;
     return { name, verdict: "fail", why };
   });
 }

@@ -52,7 +52,7 @@ export async function failingReadOf(
   const [first] = acknowledged;
   if (first === undefined) return {};
   const error = JSON.stringify(again.errors.get(first.id));
-  const seen = `writes succeed, but the read of ${counted(acknowledged.length, "acknowledged write")} still fails after ${drainMs / 1_000} s (option drainMs): ${error}`;
+  const seen = `writes succeed, but the read of ${counted(acknowledged.length, "acknowledged write")} still fails after ${drainMs / 1_000} s (--workload-option drainMs): ${error}`;
   if (!isListing) return { error: `${seen}. It worked before the faults` };
 
   // A listing may also fail because the load has made it too long.

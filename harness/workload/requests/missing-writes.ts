@@ -80,7 +80,7 @@ function progressReporter({ reader, read, onProgress }: ReadBack) {
       .join(" and ");
     const where = reader.application.reads.length > 1 ? ` in ${read.name}` : "";
     onProgress(
-      `waiting up to ${Math.ceil(leftMs / 1_000)} s for ${writes}${where} (option drainMs)`,
+      `waiting up to ${Math.ceil(leftMs / 1_000)} s for ${writes}${where} (--workload-option drainMs)`,
     );
   };
 }

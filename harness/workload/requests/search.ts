@@ -188,7 +188,7 @@ export class Search {
       onWait?.(missing, Math.max(0, this.#progressAt + patienceMs - reader.now()), unreadable);
       await reader.pause(pauseMs);
     }
-    const late = `writes were still appearing after ${(DRAINS_MAX * patienceMs) / 1_000} s: raise the workload option drainMs, or lower --rate`;
+    const late = `writes were still appearing after ${(DRAINS_MAX * patienceMs) / 1_000} s: raise --workload-option drainMs, or lower --rate`;
     for (const { id } of this.#pending(writes)) this.errors.set(id, late);
     this.#failing.clear();
   }

@@ -73,7 +73,7 @@ async function awaitSlots(
     if (slots === wanted || isFinal) return { slots, waitedMs };
     if (attempt === 1)
       trial.onProgress(
-        `waiting up to ${trial.drainMs / 1_000} s for lost capacity (option drainMs)`,
+        `waiting up to ${trial.drainMs / 1_000} s for lost capacity (--workload-option drainMs)`,
       );
     await reader.pause(PAUSE_MS);
   }

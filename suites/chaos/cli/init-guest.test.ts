@@ -1,12 +1,11 @@
 /** The request file and the workflow of `init --guest`. */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import t from "tap";
-import * as v from "valibot";
 import { writeGuestStarter } from "../../../chaos/cli/start/init/guest-starter.ts";
 import { writeStarter } from "../../../chaos/cli/start/init/starter.ts";
-import { configSchema } from "../../../harness/docker/file/deployment.ts";
+import { guestOf } from "../../support/compose-guest.ts";
 import { scriptsOf } from "../../support/workflow.ts";
 
 const DATABASE = { db: { image: "postgres:18" } };
@@ -18,8 +17,7 @@ const WORKFLOW = ".github/workflows/faultline-failover.yml";
 
 function init(cwd: string, services: object, file = "compose.yml", choices = {}) {
   appendFileSync(join(cwd, file), "");
-  const config = v.parse(configSchema, { name: "shop", services });
-  const service = { listed: ["db"], file: join(cwd, file), config };
+  const service = guestOf({ ...services }, { listed: ["db"], folder: dirname(join(cwd, file)) });
   return writeGuestStarter({ service, ...choices }, { cwd, env: {} });
 }
 
@@ -70,7 +68,9 @@ await t.test("the user's files are kept, and a workflow with other flags is name
 
 await t.test("a database without an application runs under its own client", async (t) => {
   const cwd = t.testdir({ ".git": {} });
-  t.same((await init(cwd, DATABASE)).files, [{ path: WORKFLOW, state: "created" }]);
+  const { files, notes } = await init(cwd, DATABASE);
+  t.same(files, [{ path: WORKFLOW, state: "created" }]);
+  t.match(notes.join(), "the workflow sends no requests");
   t.notMatch(runStepIn(cwd)?.run, "--workload");
 });
 

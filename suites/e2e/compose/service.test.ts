@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import {
   copyOfGuestbook,
   eventually,
@@ -20,6 +20,14 @@ await t.test("the guest book survives the kill of a host", { skip, timeout: 600_
     t.notMatch(readFileSync(join(folder, "faultline.yml"), "utf8"), "open-sesame");
     await stack.up();
     const active = await stack.redundant();
+    const containers = (await stack.compose("ps -aq")).split("\n");
+    const mounts = await docker(
+      "inspect",
+      "-f",
+      "{{range .Mounts}} {{.Name}}{{end}}",
+      ...containers,
+    );
+    t.notMatch(mounts, /\b[\da-f]{64}\b/, "`down` would leave no anonymous volume");
     const pool = await guestbookClient(stack);
     await t.rejects(pool.query("SELECT 'open-sesame, shown'::int"), /open-sesame/);
     const log = await eventually(async () =>

@@ -59,7 +59,10 @@ const folder = t.testdir({
 
 await t.test("each kind of secret is hidden, and a setting is not", async (t) => {
   const file = join(folder, "project/compose.yml");
-  const inputs = secretInputsOf({ file, override: join(folder, "project/override.yml") }, SHELL);
+  const inputs = secretInputsOf(
+    { file, files: [file, join(folder, "project/override.yml")] },
+    SHELL,
+  );
   t.notMatch(JSON.stringify([inputs, [...inputs.binds]]), /Zq|dollar|rosebud|swordfish|48151623/);
   appendFileSync(file, "  added: { env_file: later.env }\n");
   writeFileSync(join(folder, "project/later.env"), "TOKEN=Zq-later");

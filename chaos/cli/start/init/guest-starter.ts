@@ -1,14 +1,16 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { withOverride } from "../../../../harness/docker/file/config.ts";
+import type { Env } from "../../../../harness/docker/file/deployment.ts";
+import { refusedServicesOf } from "../../../../harness/docker/file/refusals.ts";
 import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { nodesOf } from "../../../../harness/docker/file/stack.ts";
-import type { Level } from "../../../../harness/guests/compose/read/members.ts";
-import { joinGuest } from "../../../../harness/guests/compose/read/name.ts";
-import type { GuestSource } from "../../../../harness/guests/compose/read/source.ts";
+import { applicationOf } from "../../../../harness/guests/compose/project/application.ts";
+import type { ComposeGuest, Level } from "../../../../harness/guests/compose/read/members.ts";
+import { guestNameIn } from "../../../../harness/guests/compose/read/source.ts";
 import { entrancesOf } from "../../../../harness/servers/external/entrances/starters.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
+import { HarnessError } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import type { Shell } from "../../shared/shell.ts";
@@ -19,13 +21,16 @@ import { createAll, type Starter } from "./starter.ts";
 import { FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
 export interface GuestChoices {
-  readonly service: Pick<GuestSource, "listed" | "file" | "config">;
+  readonly service: ComposeGuest;
   /** `--workload` as it was typed: a request file or a URL. */
   readonly workload?: string | undefined;
   /** The other words that `run` needs, such as `--site b=app`. */
   readonly flags?: readonly string[];
   readonly level?: Level;
 }
+
+const NO_REQUESTS =
+  "Faultline found only a database, so the workflow sends no requests: it tests that database with its own client. To test an application, delete the workflow, and run init again with --workload ./requests.http.";
 
 type Part = Required<Omit<Starter, "commands">>;
 
@@ -40,14 +45,18 @@ export async function writeGuestStarter(
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Required<Starter>> {
   const folder = dirname(service.file);
+  const unfit = refusedServicesOf(service.config).filter((name) => service.outside.includes(name));
   const nodes = nodesOf(service.config).filter(
-    (node) => service.listed.includes(node.service) || node.config["profiles"] === undefined,
+    (node) => ![...service.leftOut, ...unfit].includes(node.service),
   );
   const entrances = given === undefined ? await entrancesOf(nodes, env) : [];
   const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
   const isOffered = given === undefined && !isDatabase;
   const workload = isOffered ? join(folder, REQUESTS_FILE) : given;
+  // Without requests a run starts only the members.
+  const isWhole = workload !== undefined || service.listed.length === 0;
+  const without = isWhole ? [...service.leftOut, ...unfit] : [];
   const flagsIn = (place: string): readonly string[] => {
     const shown = (path: string): string =>
       relative(place, resolve(cwd, path)).replace(/^(?!\.\.\/)/, "./");
@@ -55,14 +64,15 @@ export async function writeGuestStarter(
       workload === undefined
         ? []
         : ["--workload", workload.includes("://") ? workload : shown(workload)];
-    return ["--guest", joinGuest(shown(service.file), service.listed), ...requests, ...flags];
+    const leaving = without.length === 0 ? [] : ["--without", without.join(",")];
+    return ["--guest", guestNameIn(place, service), ...requests, ...flags, ...leaving];
   };
   const offerRequests = (): Part => {
     const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0]) });
     const live = `To measure the application in the live cluster too, run init again with --workload. The cluster then keeps sending the write in ${REQUESTS_FILE}.`;
     return { files, notes: [...adviceOn(entrances, files[0]?.state === "created"), live] };
   };
-  const sources = sourcesOf({ files: withOverride([service.file]), envFile: [] }, env);
+  const sources = sourcesOf({ files: service.files, envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];
   const needed = {
     files: [...sources.files, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
@@ -77,9 +87,36 @@ export async function writeGuestStarter(
     files: parts
       .flatMap(({ files }) => files)
       .map(({ path, state }) => ({ path: relative(cwd, join(folder, path)), state })),
-    notes: parts.flatMap(({ notes }) => notes),
+    notes: [
+      ...parts.flatMap(({ notes }) => notes),
+      ...(workload === undefined ? [NO_REQUESTS] : notesOnRun(service, unfit)),
+      ...notesOnProfiles(service, env),
+    ],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };
+}
+
+/** A run isolates the stack from the machine, so it refuses more than a live cluster does. */
+function notesOnRun(guest: ComposeGuest, unfit: readonly string[]): readonly string[] {
+  const leftOut = `A run cannot isolate ${unfit.join(", ")} from this machine, so the workflow has --without ${unfit.join(",")}.`;
+  try {
+    applicationOf({ ...guest, outside: guest.outside.filter((name) => !unfit.includes(name)) });
+    return unfit.length === 0 ? [] : [leftOut];
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const why = error.message.split("\n  ").slice(1).join("; ") || error.message;
+    return [`The live cluster works, but a run and the workflow will refuse this stack: ${why}.`];
+  }
+}
+
+function notesOnProfiles({ config, inactive }: ComposeGuest, env: Env): readonly string[] {
+  const hasProfiles = Object.values(config.services).some((service) => "profiles" in service);
+  const off = `These services are not tested, because their profiles are off: ${inactive.join(", ")}. COMPOSE_PROFILES in .env switches one on.`;
+  const inShell = "COMPOSE_PROFILES is set in your shell. Put it into .env, or the workflow's env.";
+  return [
+    ...(inactive.length === 0 ? [] : [off]),
+    ...(hasProfiles && env["COMPOSE_PROFILES"] ? [inShell] : []),
+  ];
 }
 
 function addWorkflow(folder: string, flags: readonly string[], needed: Needed, level: Level): Part {

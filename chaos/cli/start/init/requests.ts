@@ -5,8 +5,7 @@ import type { Entrance } from "../../../../harness/rig/definition.ts";
 import { parseInclude } from "../../../../harness/workload/requests/request.ts";
 
 export const REQUESTS_FILE = "requests.http";
-/** More candidates would not fit on two lines. */
-const OTHERS_MAX = 4;
+const OTHERS_MAX = 8;
 
 /**
  * Each placeholder is an unknown name, so a run refuses the file until they are replaced. One in
@@ -55,11 +54,21 @@ export function settingsBeside(requestFile: string): readonly string[] {
 
 /** @param isNew false if the user's own file was kept */
 export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean): string[] {
-  const urls = others.slice(0, OTHERS_MAX).map(({ url, publishedUrl = url }) => publishedUrl);
-  const place =
+  const shown = ({ url, publishedUrl = url, service }: Entrance): string =>
+    publishedUrl === url ? url : `${publishedUrl} (${service})`;
+  const listOf = (all: readonly Entrance[]): string =>
+    all.slice(0, OTHERS_MAX).map(shown).join(", ") +
+    (all.length > OTHERS_MAX ? ` and ${all.length - OTHERS_MAX} more` : "");
+  const tied = others.filter(({ isTied }) => isTied === true);
+  const urls = others.filter((other) => !tied.includes(other));
+  const guess =
     best === undefined
       ? "Faultline does not know the application's URL: the file does not show which port serves it."
       : `The application seems to be at ${best.publishedUrl ?? best.url} (from ${best.evidence}).`;
+  const place =
+    best === undefined || tied.length === 0
+      ? guess
+      : `The file does not show which URL is the application's. The first guess is ${shown(best)}, but these are as likely: ${listOf(tied)}. Check the URL in ${REQUESTS_FILE}.`;
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
     "the path and body of a request that stores something",
@@ -67,7 +76,7 @@ export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean)
     "optionally, a second read from another table or store",
   ];
   return [
-    urls.length === 0 ? place : `${place} Other candidates: ${urls.join(", ")}`,
+    urls.length === 0 ? place : `${place} Other candidates: ${listOf(urls)}`,
     ...(isNew ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join("; ")}.`] : []),
   ];
 }

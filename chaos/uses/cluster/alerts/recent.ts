@@ -10,6 +10,7 @@ import type { Micros, RunEvent } from "../../../../harness/record/types.ts";
 import type { Rig } from "../../../../harness/rig/rig.ts";
 import { HINTS } from "../../../../node/core/pair/contract/health.ts";
 import { POOL_TICK } from "../../../../node/core/pool/timing.ts";
+import { STEPS } from "../commands.ts";
 import type { ClusterAlert } from "../control/control.ts";
 import type { MachineLog } from "./machine-log.ts";
 
@@ -30,15 +31,13 @@ const LASTING: ReadonlySet<string> = new Set([
 /** A replaced host that resumes announces its old boot once more. The switch is right to ignore it. */
 const AFTER_TAKEOVER = "announcement-ignored";
 
-const BUSY_HINT =
-  "Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or start the cluster with a longer --failure-timeout.";
-const STALL_HINT =
-  "No load on this machine explains it. Look for a paused process, a CPU limit, a slow disk or a network outage, or start the cluster with a longer --failure-timeout.";
+const BUSY_HINT = `Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or ${STEPS.longerTimeout}.`;
+const STALL_HINT = `No load on this machine explains it. Look for a paused process, a CPU limit, a slow disk or a network outage, or ${STEPS.longerTimeout}.`;
 const SAVE_HINT = "Free space beside the disks. The host then tries again.";
 const DAMAGE_HINT = "No action is needed now. Replace the disk if the damage recurs.";
 /** `blocks-repaired` ends these alerts of the same host, whose advice no longer applies. */
 const ENDED_BY_REPAIR = ["bad-block", "torn-block"];
-const ADVICE: Readonly<Record<string, string>> = {
+export const ADVICE: Readonly<Record<string, string>> = {
   [MACHINE_BUSY]: BUSY_HINT,
   [HOST_STALLED]: STALL_HINT,
   "save-failed": SAVE_HINT,
@@ -46,10 +45,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   "blocks-repaired": DAMAGE_HINT,
   "bad-metadata": DAMAGE_HINT,
   "no-good-copy": "Repair the disk that has the current copy, or restore a backup.",
-  "guest-out-of-memory": "Start the cluster again with a higher --option memoryMB.",
-  "data-set-aside":
-    "To read it, declare a volume of that name, mount it in a member, and run `faultline init` again.",
-  "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
+  "guest-out-of-memory": `${STEPS.moreMemory}.`,
+  "data-set-aside": `To read it, declare a volume of that name, mount it in a member, and ${STEPS.initAgain}.`,
+  "volume-full": `Delete data in the guest${STEPS.largerVolume}.`,
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",
   "silent-divergence": "Compare the disks with `faultline audit`.",

@@ -1,6 +1,6 @@
 /**
  * Fails `docker compose up` if the generated file no longer matches the user's services, and hands
- * their health checks and secrets over. It runs in a one-off container, with the user's files under
+ * their health checks, entry points and secrets over. It runs in a one-off container, with the user's files under
  * /sources.
  * Usage: main.js <Expected, as JSON> <the command that writes the file again> [<SecretSources>]
  */
@@ -15,7 +15,7 @@ import {
   valuesIn,
 } from "../manifest/fingerprint.ts";
 import { handOverFolderOf } from "../manifest/layout.ts";
-import { writtenCheckOf } from "../manifest/written-check.ts";
+import { writtenCheckOf, writtenEntrypointOf } from "../manifest/written-check.ts";
 import { type SecretSources, writtenRedactorOf } from "../manifest/written-secrets.ts";
 
 const [stored = "", command = "", secretSources] = process.argv.slice(2);
@@ -25,14 +25,23 @@ function textOf(name: string): string {
   return existsSync(path) ? readFileSync(path, "utf8") : "";
 }
 
+/** A host may be reading the file. */
+function store(path: string, words: readonly string[]): void {
+  writeFileSync(`${path}.new`, JSON.stringify(words));
+  renameSync(`${path}.new`, path);
+}
+
 const expected = JSON.parse(stored) as Expected;
-const compose = textOf("compose");
-const override = textOf("override");
-const problems = Object.keys({ ...servicesIn(compose), ...servicesIn(override) })
+const isOverrideCopied = expected.layers === undefined;
+const layers = isOverrideCopied
+  ? ["compose", "override"].map(textOf)
+  : Array.from({ length: expected.layers ?? 0 }, (_, index) => textOf(`layer-${index}`));
+const problems = [...new Set(layers.flatMap((text) => Object.keys(servicesIn(text))))]
   .filter((service) => expected.services?.includes(service) === false)
   .map((service) => `faultline.yml does not protect the new service ${service}.`);
 for (const [service, fingerprint] of Object.entries(expected.members)) {
-  const sources = { service, compose, override, dockerfile: textOf(`dockerfile-${service}`) };
+  const dockerfile = textOf(`dockerfile-${service}`);
+  const sources = { service, layers, dockerfile, isOverrideCopied };
   const changed = changedSettings(fingerprint, fingerprintOf(sources, process.env)).join(", ");
   if (changed !== "") {
     problems.push(`faultline.yml no longer matches the service ${service}. Changed: ${changed}.`);
@@ -40,8 +49,8 @@ for (const [service, fingerprint] of Object.entries(expected.members)) {
   }
   const folder = handOverFolderOf(service);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  writeFileSync(`${folder}/check.new`, JSON.stringify(writtenCheckOf(sources, process.env)));
-  renameSync(`${folder}/check.new`, `${folder}/check`);
+  store(`${folder}/check`, writtenCheckOf(sources, process.env));
+  store(`${folder}/entrypoint`, writtenEntrypointOf(sources, process.env));
 }
 if (secretSources !== undefined) {
   writtenRedactorOf(JSON.parse(secretSources) as SecretSources, valuesIn(process.env));

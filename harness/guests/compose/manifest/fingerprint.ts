@@ -5,7 +5,7 @@
  * Compose, so both read the files as written.
  */
 import { createHash } from "node:crypto";
-import { parseDocument } from "yaml";
+import { isMap, isNode, parseDocument } from "yaml";
 
 /** The settings that are copied, that select the image, or that `init` would refuse. */
 const COPIED =
@@ -21,10 +21,12 @@ const DIGEST_LENGTH = 6;
 
 export interface Sources {
   readonly service: string;
-  /** The texts of the files. Each is empty if there is no such file. */
-  readonly compose: string;
-  readonly override: string;
+  /** The texts of the compose files, in the order in which they are merged. */
+  readonly layers: readonly string[];
+  /** Empty if there is none. */
   readonly dockerfile: string;
+  /** Releases up to 0.10.0 had two layers, and copied every setting of the second. */
+  readonly isOverrideCopied?: boolean;
 }
 
 /** Digests by setting. */
@@ -76,18 +78,21 @@ export function variablesIn(text: string): readonly string[] {
     .filter((name) => name !== "PWD");
 }
 
-function settingsOf({
-  service,
-  compose,
-  override,
-  dockerfile,
-}: Sources): ReadonlyMap<string, string> {
-  const base = fieldsIn(compose, service);
-  const added = fieldsIn(override, service);
+function settingsOf(sources: Sources): ReadonlyMap<string, string> {
+  const { service, layers, dockerfile, isOverrideCopied = false } = sources;
+  const written = layers.map((text) => fieldsIn(text, service));
   const settings = new Map<string, string>();
-  for (const field of [...COPIED, ...Object.keys(added)]) {
-    if (field in base || field in added)
-      settings.set(field, JSON.stringify([base[field], added[field]]));
+  for (const field of [...COPIED, ...Object.keys((isOverrideCopied && written[1]) || {})]) {
+    if (written.some((fields) => field in fields))
+      settings.set(field, JSON.stringify(written.map((fields) => fields[field])));
+  }
+  if (!isOverrideCopied) {
+    const shapes = written.map((fields, index) => [
+      Object.keys(fields).length > 0,
+      replacedIn(layers[index] ?? "", service),
+      layers.length > 1 && fields["env_file"],
+    ]);
+    settings.set("the files that define it", JSON.stringify(shapes));
   }
   if (dockerfile !== "")
     settings.set("Dockerfile", JSON.stringify(dockerfile.replaceAll("$", "").match(IMAGE_SETTING)));
@@ -107,8 +112,20 @@ export function fieldsIn(text: string, service: string): Fields {
   return servicesIn(text)[service] ?? {};
 }
 
+/** The settings of a service that have the tag `!reset` or `!override`, such as `[environment, TZ]`. */
+export function replacedIn(text: string, service: string): readonly (readonly string[])[] {
+  const walk = (node: unknown, path: readonly string[]): readonly (readonly string[])[] => {
+    if (isNode(node) && (node.tag === "!reset" || node.tag === "!override")) return [path];
+    if (!isMap(node)) return [];
+    return node.items.flatMap(({ key, value }) => walk(value, [...path, String(key)]));
+  };
+  return walk(parseDocument(text).getIn(["services", service], true), []);
+}
+
 /** What the one-off container is given. */
 export interface Expected {
+  /** The number of compose files. Releases up to 0.10.0 bound a main file and an override. */
+  readonly layers?: number;
   readonly members: Readonly<Record<string, Fingerprint>>;
   /** For a whole stack: every service of the files, so that a new one is noticed. */
   readonly services?: readonly string[];

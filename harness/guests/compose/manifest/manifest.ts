@@ -29,7 +29,8 @@ export interface Launch {
   readonly name: string;
   /** The member that hands over the image's files. Several may share an image. */
   readonly rootOf: string;
-  readonly entrypoint: readonly string[];
+  /** Null if it holds a secret, and so is handed over. */
+  readonly entrypoint: readonly string[] | null;
   /** The image's, which applies if the service has none. */
   readonly command: readonly string[];
   /** The image's `CMD`, also where it does not apply. */

@@ -1,5 +1,7 @@
 /** Chooses the guest's client port. Its reply ends a boot, and built-in workloads and pings use it. */
 
+import { httpPortsOf, isAsLikely } from "../../../docker/file/http-ports.ts";
+import { isTask, kindOf } from "../../../docker/file/kinds.ts";
 import { type ClientUrl, parseClientUrl } from "../../../servers/protocols/client-url.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { namesOf } from "../read/fields.ts";
@@ -23,7 +25,7 @@ export function chooseClient(
   given: string,
   called: readonly Entrance[],
 ): Entrance & { readonly url: string } {
-  const url = given || defaultClientOf(guest, called);
+  const url = given || defaultClientOf(guest, called) || webServerOf(guest);
   if (url === "") throw noClient(guest);
   const { host: address = "", port = 0 } = parseClient(url).hosts[0] ?? {};
   const { members, config } = guest;
@@ -58,6 +60,19 @@ export function defaultClientOf({ members }: ComposeGuest, called: readonly Entr
   );
 }
 
+/** The likeliest HTTP port of an application or a proxy, such as 80 beside 443. Empty without one. */
+function webServerOf({ members }: ComposeGuest): string {
+  const nodes = members.map(({ node }) => node);
+  const urls = nodes
+    .filter((node) => ["app", "proxy"].includes(kindOf(node)) && !isTask(node))
+    .flatMap((node) => {
+      const [best, ...others] = httpPortsOf(node, nodes, []).filter(({ isHttp }) => isHttp);
+      if (best === undefined || others.some((other) => isAsLikely(other, best))) return [];
+      return `tcp://${members.length === 1 ? "vm" : node.service}:${best.port}`;
+    });
+  return urls[0] ?? "";
+}
+
 /** @throws HarnessError BAD_SCENARIO */
 function parseClient(text: string): ClientUrl {
   const url = parseClientUrl(text);
@@ -72,9 +87,18 @@ export function badClient(problem: string): HarnessError {
 function noClient({ members }: ComposeGuest): HarnessError {
   const name = members.length === 1 ? members[0]?.name : "the guest";
   const ports = [...new Set(members.flatMap(portsOf))];
-  if (ports.length === 0) return badClient(`is needed: ${name} declares no TCP port`);
+  const [first] = members.filter((member) => portsOf(member).length > 0);
+  const host = members.length === 1 ? "vm" : (first?.name ?? "SERVICE");
+  if (first === undefined)
+    return new HarnessError(
+      "BAD_SCENARIO",
+      `the option client is needed: ${name} declares no TCP port`,
+      {
+        hint: `Add the port that its clients use to \`expose\`, or give it as client=tcp://${host}:PORT in --option.`,
+      },
+    );
   const question = `${name} declares the ports ${ports.join(", ")}, and no known protocol. Which port do its clients use?`;
   return new HarnessError("BAD_SCENARIO", question, {
-    hint: "Name it with --option client=tcp://vm:PORT, or http://vm:PORT for a web server.",
+    hint: `Name it, as in --option client=tcp://${host}:${portsOf(first)[0]}, or with http:// for a web server.`,
   });
 }

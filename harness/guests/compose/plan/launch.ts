@@ -61,7 +61,7 @@ export function problemsOfMembers(guest: ComposeGuest): readonly Problem[] {
 
 /** One sentence for each member that has settings without an effect. */
 export function notesOnUnusedSettings({ members, config }: ComposeGuest): readonly string[] {
-  return members.flatMap(({ name, settings }) => {
+  return members.flatMap(({ name, settings, node }) => {
     const unused = UNUSED_FIELDS.filter((field) => settings[field] !== undefined);
     if (Object.keys(mapOf(settings.deploy?.["resources"])).length > 0)
       unused.push("deploy.resources");
@@ -70,14 +70,22 @@ export function notesOnUnusedSettings({ members, config }: ComposeGuest): readon
     for (const { source = "" } of settings.volumes)
       if (![undefined, "tmpfs"].includes(volumeTypeOf(source, config)))
         unused.push(`the driver_opts of ${source}`);
+    for (const port of node.config.ports)
+      if (!settings.ports.includes(port))
+        unused.push(`port ${port.target}/${port.protocol} (only TCP is forwarded)`);
     return unused.length === 0
       ? []
-      : `These settings of ${name} will not apply: ${unused.join(", ")}.`;
+      : `These settings of ${name} will not apply: ${[...new Set(unused)].join(", ")}.`;
   });
 }
 
+/** One tag may hold the images of several platforms. */
+export function imageKeyOf({ image, settings }: Member): string {
+  return [image.tag, ...listOf(settings.platform)].join(" ");
+}
+
 export function rootOwnerOf(member: Member, { members }: ComposeGuest): Member {
-  return members.find(({ image }) => image.tag === member.image.tag) ?? member;
+  return members.find((other) => imageKeyOf(other) === imageKeyOf(member)) ?? member;
 }
 
 type Life = Pick<

@@ -20,6 +20,8 @@ export interface HostedMember extends Launch {
   readonly checkCommand: readonly string[];
   /** Changes whenever Compose would create a new container, and so run a job again. */
   readonly instance: string;
+  /** The AppArmor profile under which the engine runs its container. Absent if there is none. */
+  readonly profile?: string | undefined;
 }
 
 /** @throws Error for a user or group that the image does not have */
@@ -42,7 +44,8 @@ export function readMember(launch: Launch): HostedMember {
   if (environment.get("HOME") === identityOf({ user: "0", addedGroups: [] }, accounts).home)
     environment.set("HOME", identity.home);
   const given = wordsIn("command");
-  const command = [...launch.entrypoint, ...(given.length > 0 ? given : launch.command)];
+  const entrypoint = launch.entrypoint ?? (JSON.parse(read("entrypoint")) as readonly string[]);
+  const command = [...entrypoint, ...(given.length > 0 ? given : launch.command)];
   const { command: check = [] } = launch.health ?? {};
   return {
     ...launch,
@@ -53,6 +56,8 @@ export function readMember(launch: Launch): HostedMember {
     folder: read("folder"),
     checkCommand: check ?? (JSON.parse(read("check")) as readonly string[]),
     instance: read("instance").trim(),
+    // Such as `docker-default (enforce)`. SELinux gives a context here, which has no mode.
+    profile: /^(.+) \((?:enforce|complain|kill)\)$/m.exec(read("confinement"))?.[1],
   };
 }
 

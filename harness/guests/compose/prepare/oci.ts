@@ -21,6 +21,8 @@ export function processOf(member: HostedMember, command: readonly string[]): obj
     cwd: member.folder,
     env: [...invocation.environment].map((pair) => pair.join("=")),
     user: { uid: identity.uid, gid: identity.gid, additionalGids: identity.groups, umask: 0o022 },
+    // Without one, the machine's own profile for a path such as /usr/sbin/mysqld would attach.
+    apparmorProfile: member.profile,
     noNewPrivileges: member.hasNoNewPrivileges,
     capabilities: { bounding: capabilities, effective: capabilities, permitted: capabilities },
     rlimits: limits.map(([kind, limit]) => ({ type: `RLIMIT_${kind.toUpperCase()}`, ...limit })),

@@ -23,8 +23,9 @@ import { duration, wholeNumber } from "../../../support/input/quantities.ts";
 import { hideSecrets } from "../../../support/secrets.ts";
 import { UsageError } from "../../../support/usage-error.ts";
 import { inputsOf } from "../plan/mounts.ts";
-import { listOf, withDependencies } from "../read/fields.ts";
+import { withDependencies } from "../read/fields.ts";
 import { type ComposeGuest, namesIn, type Options, refuseGuest } from "../read/members.ts";
+import { composeOfRun } from "../read/source.ts";
 import { problemsOfProject } from "./refusals.ts";
 
 const names = v.optional(v.pipe(v.string(), v.nonEmpty("must name a service")));
@@ -98,7 +99,8 @@ export function siteOfApplication(guest: ComposeGuest, options: Options = {}): S
   for (const name of [...atA, ...atB].filter((name) => name !== ALL)) {
     if (guest.members.some((member) => member.name === name))
       refuse(`${name} is protected, so it runs at its active host's site`);
-    if (!Object.hasOwn(guest.config.services, name)) refuse(`there is no service "${name}"`);
+    if (![...Object.keys(guest.config.services), ...guest.inactive].includes(name))
+      refuse(`there is no service "${name}"`);
   }
   if (site === "a") return site;
   const left = atB.includes(ALL) ? atA : [...atA, ...services.filter((it) => !atB.includes(it))];
@@ -112,7 +114,7 @@ export function siteOfApplication(guest: ComposeGuest, options: Options = {}): S
  * @throws HarnessError BAD_SCENARIO if an isolated copy of it cannot run beside the cluster
  */
 export function applicationOf(guest: ComposeGuest): Stack {
-  const { file, override, config, members, outside } = guest;
+  const { files, config, members, outside } = guest;
   const names = members.map(({ name }) => name);
   const services = { ...config.services };
   for (const member of members)
@@ -120,12 +122,14 @@ export function applicationOf(guest: ComposeGuest): Stack {
   const stack = testableStack(
     { ...config, services },
     {
-      files: [file, ...listOf(override)],
-      compose: guest.compose,
+      files,
+      compose: composeOfRun(guest),
       redact: (text) => guest.redact(hideSecrets(text)),
       without: Object.keys(services).filter((name) => ![...names, ...outside].includes(name)),
       needed: guest.listed,
-      howToChange: ["To change a service, use compose.override.yml, or a copy of the file."],
+      howToChange: [
+        "To change a service, use compose.override.yml, or list a second file after the first.",
+      ],
     },
   );
   refuseGuest(guest, problemsOfProject(guest));

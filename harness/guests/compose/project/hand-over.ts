@@ -1,8 +1,9 @@
 /** The one-off services that pass each member's root, command and environment on to the hosts. */
 import { createHash } from "node:crypto";
 import { BUSYBOX, ROOTS, RUNTIME } from "../manifest/layout.ts";
-import { rootOwnerOf } from "../plan/launch.ts";
-import { replacing } from "../read/compose-yaml.ts";
+import { imageKeyOf, rootOwnerOf } from "../plan/launch.ts";
+import { literal, replacing } from "../read/compose-yaml.ts";
+import { listOf } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";
 import { SETUP, VOLUME_PREFIX } from "../read/shipped.ts";
 
@@ -22,6 +23,35 @@ export function handOverName(member: string): string {
   return `faultline-member-${member}`;
 }
 
+/** Docker would make an anonymous volume for each `VOLUME`, which `down` leaves. A run removes its own. */
+function coversOf(member: Member, guest: ComposeGuest): readonly object[] {
+  if (guest.isIsolated) return [];
+  const isOwner = rootOwnerOf(member, guest) === member;
+  return member.image.config.Volumes.flatMap((target, index): readonly object[] => {
+    if (!isOwner) return [{ type: "tmpfs", target }];
+    const source = imageVolumeOf(member, target);
+    // hand-over.sh copies the image's files from the first mount, and empties the second.
+    const again = { target: `${RUNTIME}-volumes/${index}`, volume: { nocopy: true } };
+    return [
+      { type: "volume", source, target },
+      { type: "volume", source, ...again },
+    ];
+  });
+}
+
+function imageVolumeOf({ name, image }: Member, path: string): string {
+  const digest = createHash("sha256").update(`${image.tag} ${path}`).digest("hex");
+  return `${VOLUME_PREFIX}image-${name}-${digest.slice(0, 8)}`;
+}
+
+/** The volumes that the hand-overs of a live cluster add to its project. */
+export function imageVolumesOf(guest: ComposeGuest): object {
+  const names = guest.members
+    .filter((member) => rootOwnerOf(member, guest) === member)
+    .flatMap((member) => member.image.config.Volumes.map((path) => imageVolumeOf(member, path)));
+  return Object.fromEntries(names.map((name) => [name, {}]));
+}
+
 /** @param settingsOf gives the service the member's `HANDED_OVER` */
 export function handOversOf(
   guest: ComposeGuest,
@@ -29,7 +59,7 @@ export function handOversOf(
 ): Readonly<Record<string, object>> {
   const services = guest.members.map((member) => {
     const { name, settings, image } = member;
-    const imageKey = createHash("sha256").update(image.tag).digest("hex").slice(0, 12);
+    const imageKey = createHash("sha256").update(imageKeyOf(member)).digest("hex").slice(0, 12);
     // Runs share their roots, and keep one for each image. A live cluster keeps one for each member.
     const rootName = guest.isIsolated ? imageKey : name;
     const isOwner = rootOwnerOf(member, guest) === member;
@@ -44,7 +74,13 @@ export function handOversOf(
       network_mode: "none",
       healthcheck: replacing({ disable: true }),
       depends_on: replacing({ [SETUP]: { condition: "service_completed_successfully" } }),
-      volumes: replacing([`${RUNTIME_VOLUME}:${RUNTIME}`, `${ROOTS_VOLUME}:${ROOTS}`]),
+      // It shows the hosts the confinement that the engine gives this service.
+      security_opt: replacing(listOf(settings.security_opt).filter((it) => /^apparmor/.test(it))),
+      volumes: replacing([
+        `${RUNTIME_VOLUME}:${RUNTIME}`,
+        `${ROOTS_VOLUME}:${ROOTS}`,
+        ...literal(coversOf(member, guest)),
+      ]),
     };
     return [handOverName(name), service] as const;
   });

@@ -2,30 +2,31 @@
  * How faultline.yml refers to the user's files, so that it holds no secret. Each hand-over `extends`
  * its member, and a one-off service checks that the copied settings are current.
  */
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { STATE } from "../../../bed/compose/layout.ts";
-import { contentOf } from "../../../docker/file/sources.ts";
+import type { Config } from "../../../docker/file/deployment.ts";
+import { contentOf, type Layer } from "../../../docker/file/sources.ts";
 import {
   type Expected,
   fieldsIn,
   fingerprintOf,
+  replacedIn,
   type Sources,
-  servicesIn,
   VALUE_PREFIX,
   valuesIn,
   variablesOf,
 } from "../manifest/fingerprint.ts";
 import { ENTRY_POINTS, RUNTIME } from "../manifest/layout.ts";
 import type { Manifest } from "../manifest/manifest.ts";
-import { writtenCheckOf } from "../manifest/written-check.ts";
+import { writtenCheckOf, writtenEntrypointOf } from "../manifest/written-check.ts";
 import { healthCheckOf } from "../plan/launch.ts";
-import { literal, without } from "../read/compose-yaml.ts";
-import { listOf, pathIn } from "../read/fields.ts";
+import { literal, replacing, without } from "../read/compose-yaml.ts";
+import { type GivenMount, listOf, mapOf, pathIn } from "../read/fields.ts";
 import type { ComposeGuest, Member } from "../read/members.ts";
 import type { Problem } from "../read/refusals.ts";
 import { VOLUME_PREFIX } from "../read/shipped.ts";
-import { HANDED_OVER, RUNTIME_VOLUME } from "./hand-over.ts";
+import { HANDED_OVER, handOverName, RUNTIME_VOLUME } from "./hand-over.ts";
 import { secretInputsOf } from "./secret-inputs.ts";
 
 /** The environment of the one-off service, as Compose fills it in. */
@@ -35,44 +36,106 @@ function hasSecret(words: readonly string[], { redact }: ComposeGuest): boolean 
   return redact(words.join(" ")) !== words.join(" ");
 }
 
-/** `extends` reads one file, and follows no `include`. */
-function definingFileOf({ name }: Member, { file, override }: ComposeGuest): string | undefined {
-  return [file, ...listOf(override)].find((path) =>
-    Object.hasOwn(servicesIn(contentOf(path)), name),
-  );
+/** The guest, with the files that Compose merges for it. */
+export interface LayeredGuest extends ComposeGuest {
+  readonly layers: readonly Layer[];
 }
 
-/** What the override file adds to the defining one, as written. */
-function overriddenOf(member: Member, guest: ComposeGuest): object {
-  if (definingFileOf(member, guest) !== guest.file) return {};
-  const fields = Object.entries(fieldsIn(contentOf(guest.override), member.name));
-  return Object.fromEntries(fields.filter(([field]) => HANDED_OVER.includes(field)));
+function definingLayersOf({ name }: Member, { layers }: LayeredGuest): readonly Layer[] {
+  return layers.filter(({ file }) => Object.keys(fieldsIn(contentOf(file), name)).length > 0);
 }
 
-export function inheritedBy(member: Member, guest: ComposeGuest): object {
+function extending({ name }: Member, { file }: Layer, guest: ComposeGuest): object {
+  return { extends: literal({ file: pathIn(guest, file), service: name }) };
+}
+
+/**
+ * `extends` reads one file, and follows no `include`. Compose merges the documents of a file as it
+ * merges files, so a member that several files define takes a document for each but the last.
+ */
+export function earlierDocumentsOf(guest: LayeredGuest): readonly object[] {
+  const steps = guest.members.flatMap((member) => {
+    const layers = definingLayersOf(member, guest);
+    const ofLayers = layers.flatMap((layer, index) => [
+      ...(index === 0 ? [] : resetsIn(layer, member)),
+      ...(index === layers.length - 1 ? [] : [extending(member, layer, guest)]),
+    ]);
+    return ofLayers.map((step) => ({ [handOverName(member.name)]: step }));
+  });
+  return steps.map((services) => ({ services }));
+}
+
+/** `extends` does not apply a file's `!reset` and `!override` to the earlier documents. */
+function resetsIn({ file }: Layer, { name }: Member): readonly object[] {
+  return replacedIn(contentOf(file), name).flatMap(([field, key]): object | [] => {
+    if (field === undefined) return without(HANDED_OVER);
+    if (!HANDED_OVER.includes(field)) return [];
+    return key === undefined ? without([field]) : { [field]: without([key]) };
+  });
+}
+
+/** The hand-over's settings in the last document. */
+export function inheritedBy(member: Member, guest: LayeredGuest): object {
   const { name, settings } = member;
-  const file = definingFileOf(member, guest) ?? guest.file;
-  const fields = Object.keys({ ...fieldsIn(contentOf(file), name), ...settings });
+  const layers = definingLayersOf(member, guest);
+  const written = layers.flatMap(({ file }) => Object.keys(fieldsIn(contentOf(file), name)));
+  const fields = [...written, ...Object.keys(settings)];
   return {
     ...without(fields.filter((field) => !HANDED_OVER.includes(field) && !field.startsWith("x-"))),
-    extends: literal({ file: pathIn(guest, file), service: name }),
-    ...overriddenOf(member, guest),
+    ...extending(member, layers.at(-1) ?? { file: guest.file, folder: "" }, guest),
+    ...movedEnvFilesOf(member, guest),
     ...(settings.image === undefined && { image: `\${COMPOSE_PROJECT_NAME}-${name}` }),
   };
 }
 
-export function problemsOfFiles(guest: ComposeGuest): readonly Problem[] {
-  return guest.members.flatMap((member) => {
-    const texts: string[] = [];
-    if (definingFileOf(member, guest) === undefined)
-      texts.push("comes from an included file. Move it to the main file");
-    if (hasSecret(listOf(member.settings.entrypoint), guest))
-      texts.push(
-        "has a secret in its entrypoint, which would be copied. Move it to command or environment",
-      );
-    if (hasSecret([JSON.stringify(overriddenOf(member, guest))], guest))
-      texts.push(`has a secret in ${guest.override}, which would be copied. Use a variable there`);
-    return texts.map((text) => ({ text: `${member.name} ${text}`, remove: member.name }));
+/** `extends` starts a path at its file's folder, but an override's paths start at the project's. */
+function movedEnvFilesOf(member: Member, guest: LayeredGuest): object {
+  const entries = definingLayersOf(member, guest).flatMap((layer) =>
+    [fieldsIn(contentOf(layer.file), member.name)["env_file"] ?? []]
+      .flat()
+      .map((entry: unknown) => ({ ...layer, entry })),
+  );
+  if (entries.every(({ file, folder }) => dirname(file) === folder)) return {};
+  const moved = entries.map(({ folder, entry }) => {
+    const path = String(mapOf(entry)["path"] ?? entry);
+    return {
+      ...mapOf(entry),
+      path: /^[$~]/.test(path) ? path : pathIn(guest, resolve(folder, path)),
+    };
+  });
+  return { env_file: replacing(moved) };
+}
+
+export function problemsOfFiles(guest: LayeredGuest): readonly Problem[] {
+  return guest.members
+    .filter((member) => definingLayersOf(member, guest).length === 0)
+    .map(({ name }) => ({
+      text: `${name} comes from a remote file, to which faultline.yml cannot refer. Include a copy of it`,
+      remove: name,
+    }));
+}
+
+/** @param merged the user's files with the generated one */
+export function problemsOfHandOvers(guest: ComposeGuest, merged: Config): readonly Problem[] {
+  return guest.members.flatMap(({ name, settings }) => {
+    const handed = merged.services[handOverName(name)];
+    const { ports = [], volumes = [], environment = {} } = handed ?? {};
+    const isForeign = ({ type, source = "" }: GivenMount): boolean =>
+      type !== "tmpfs" && !source.startsWith(VOLUME_PREFIX);
+    if (ports.length > 0 || volumes.some(isForeign))
+      return {
+        text: `This Compose would pass the volumes or ports of ${name} on. Upgrade Compose`,
+      };
+    const changed = [
+      ...Object.keys({ ...settings.environment, ...environment }).filter(
+        (key) => settings.environment[key] !== environment[key],
+      ),
+      ...["command", "working_dir"].filter(
+        (field) => !isDeepStrictEqual(settings[field] ?? null, handed?.[field] ?? null),
+      ),
+    ];
+    const text = `${name} would get another ${changed.join(", ")} in the cluster, since faultline.yml sees only the project's variables. Move those of an included file to the project's .env`;
+    return changed.length === 0 ? [] : { text, remove: name };
   });
 }
 
@@ -80,37 +143,50 @@ function hasSecretCheck(member: Member, guest: ComposeGuest): boolean {
   return hasSecret(listOf(member.settings.healthcheck?.test), guest);
 }
 
+function hasSecretEntrypoint(member: Member, guest: ComposeGuest): boolean {
+  return hasSecret(listOf(member.settings.entrypoint), guest);
+}
+
 export function withoutSecrets(manifest: Manifest, guest: ComposeGuest): Manifest {
-  const secret = guest.members.filter((member) => hasSecretCheck(member, guest));
-  const members = manifest.members.map((launch) =>
-    launch.health !== undefined && secret.some(({ name }) => name === launch.name)
-      ? { ...launch, health: { ...launch.health, command: null } }
-      : launch,
-  );
+  const members = manifest.members.map((launch) => {
+    const has = (test: typeof hasSecretCheck): boolean =>
+      guest.members.some((member) => member.name === launch.name && test(member, guest));
+    const { health } = launch;
+    return {
+      ...launch,
+      ...(health && has(hasSecretCheck) && { health: { ...health, command: null } }),
+      ...(has(hasSecretEntrypoint) && { entrypoint: null }),
+    };
+  });
   return { ...manifest, members };
 }
 
-export function problemsOfChecks(guest: ComposeGuest, values: Values): readonly Problem[] {
-  const isMisread = (member: Member): boolean => {
-    const health = healthCheckOf(member);
-    const written = writtenCheckOf(sourcesOf(member, guest), values);
-    return health !== undefined && !isDeepStrictEqual(written, health.command);
-  };
-  return guest.members
-    .filter((member) => hasSecretCheck(member, guest) && isMisread(member))
-    .map(({ name }) => ({
-      text: `${name} has a secret in its health check, which would be copied. Read it from the environment there, as in $$PASSWORD`,
-    }));
+/** A command with a secret is read from the files at each `up`, which must give what Compose gives. */
+export function problemsOfChecks(guest: LayeredGuest, values: Values): readonly Problem[] {
+  return guest.members.flatMap((member) => {
+    const { name, settings } = member;
+    const sources = sourcesOf(member, guest);
+    const check = hasSecretCheck(member, guest) ? healthCheckOf(member)?.command : undefined;
+    const entrypoint = hasSecretEntrypoint(member, guest) ? listOf(settings.entrypoint) : undefined;
+    const commands = [
+      ["health check", check, writtenCheckOf(sources, values)],
+      ["entrypoint", entrypoint, writtenEntrypointOf(sources, values)],
+    ] as const;
+    return commands
+      .filter(([, wanted, written]) => wanted !== undefined && !isDeepStrictEqual(written, wanted))
+      .map(([what]) => ({
+        text: `${name} has a secret in its ${what}, which would be copied. Read it from the environment there, as in $$PASSWORD`,
+      }));
+  });
 }
 
 /** @param command writes the file again */
-export function checkOf(guest: ComposeGuest, values: Values, command: string): object {
-  const { file, override, members, listed, config } = guest;
+export function checkOf(guest: LayeredGuest, values: Values, command: string): object {
+  const { layers, members, listed, config, inactive } = guest;
   const secrets = secretInputsOf(guest, valuesIn(values));
   const paths = [
     ...secrets.binds,
-    ["compose", file],
-    ["override", override],
+    ...layers.map(({ file }, index) => [`layer-${index}`, file]),
     ...members.map((member) => [`dockerfile-${member.name}`, dockerfileOf(member)]),
   ];
   const mounts = paths.flatMap(([name, path]) =>
@@ -120,8 +196,9 @@ export function checkOf(guest: ComposeGuest, values: Values, command: string): o
   );
   const sources = members.map((member) => sourcesOf(member, guest));
   const expected: Expected = {
+    layers: layers.length,
     members: Object.fromEntries(sources.map((it) => [it.service, fingerprintOf(it, values)])),
-    ...(listed.length === 0 && { services: Object.keys(config.services) }),
+    ...(listed.length === 0 && { services: [...Object.keys(config.services), ...inactive] }),
   };
   return {
     command: literal([
@@ -146,11 +223,10 @@ function dockerfileOf({ settings: { build } }: Member): string | undefined {
   return contentOf(path) === "" ? undefined : path;
 }
 
-function sourcesOf(member: Member, { file, override }: ComposeGuest): Sources {
+function sourcesOf(member: Member, { layers }: LayeredGuest): Sources {
   return {
     service: member.name,
-    compose: contentOf(file),
-    override: contentOf(override),
+    layers: layers.map(({ file }) => contentOf(file)),
     dockerfile: contentOf(dockerfileOf(member)),
   };
 }

@@ -8,23 +8,29 @@ import { tmpdir } from "node:os";
 import { dirname, join, posix, relative, sep } from "node:path";
 import { readConfig } from "../../../docker/file/config.ts";
 import type { Config, Env } from "../../../docker/file/deployment.ts";
+import { GENERATED_FILE } from "../../../docker/file/model.ts";
+import { sourcesOf } from "../../../docker/file/sources.ts";
 import type { SiteName } from "../../../rig/rig.ts";
+import { HarnessError } from "../../../support/errors.ts";
 import { BUSYBOX, RUNTIME } from "../manifest/layout.ts";
 import { manifestOf } from "../plan/launch.ts";
 import { inputsOf, mirroredMountsOf } from "../plan/mounts.ts";
 import type { PortPlan } from "../plan/ports.ts";
 import { composeText, literal, replacing, without } from "../read/compose-yaml.ts";
-import { listOf, pathIn } from "../read/fields.ts";
+import { listOf, pathIn, targetOf } from "../read/fields.ts";
 import { type ComposeGuest, type Member, refuseGuest } from "../read/members.ts";
 import { CHECK, SETUP, type ShippedService } from "../read/shipped.ts";
 import { clusterOf } from "./cluster-file.ts";
-import { handOverName, handOversOf, RUNTIME_VOLUME } from "./hand-over.ts";
+import { handOversOf, imageVolumesOf, RUNTIME_VOLUME } from "./hand-over.ts";
 import { frontNetworksOf, placeAmong, readOnlyMountOf } from "./host-service.ts";
 import {
   checkOf,
+  earlierDocumentsOf,
   inheritedBy,
+  type LayeredGuest,
   problemsOfChecks,
   problemsOfFiles,
+  problemsOfHandOvers,
   type Values,
   withoutSecrets,
 } from "./inherited.ts";
@@ -33,6 +39,8 @@ import { problemsOfProject, problemsOfPublished } from "./refusals.ts";
 const JOB_NOTE = "Nothing ran here: this job runs in the guest, at the first `up` after `down`.";
 const HEALTHY = { condition: "service_healthy" } as const;
 const STARTED = { condition: "service_started" } as const;
+/** Compose starts no container of such a service, and no other service waits for it. */
+const LEFT_OUT = { scale: 0, deploy: { replicas: 0 }, ...without(["depends_on"]) };
 
 /** What the controller needs to send a request file. It holds no secret. */
 export interface LiveRequests {
@@ -60,38 +68,45 @@ interface Request {
 
 /** @throws HarnessError BAD_SCENARIO if the cluster does not fit into the user's project */
 export async function overlayOf(request: Request, env: Env): Promise<string> {
-  const { guest } = request;
+  const { layers } = sourcesOf({ files: request.guest.files, envFile: [] }, env);
+  const guest = { ...request.guest, layers };
   refuseGuest(guest, [...problemsOfProject(guest), ...problemsOfFiles(guest)]);
   // Compose reads a draft, which validates it and gives the values of the user's variables.
-  const merged = await mergedWith(guest, textOf(request, {}), env);
+  const merged = await mergedWith(guest, textOf(request, guest, {}), env);
   const values = merged.services[CHECK]?.environment ?? {};
-  const texts = [...problemsOfPublished(guest.config, merged)];
-  for (const { name } of guest.members) {
-    const { ports = [], volumes = [] } = merged.services[handOverName(name)] ?? {};
-    if (ports.length > 0 || volumes.some(({ target }) => target?.startsWith(RUNTIME) !== true))
-      texts.push(`This Compose would pass the volumes or ports of ${name} on. Upgrade Compose`);
-  }
-  refuseGuest(guest, [...texts.map((text) => ({ text })), ...problemsOfChecks(guest, values)]);
-  return textOf(request, values);
+  refuseGuest(guest, [
+    ...problemsOfPublished(guest, merged).map((text) => ({ text })),
+    ...problemsOfHandOvers(guest, merged),
+    ...problemsOfChecks(guest, values),
+  ]);
+  return textOf(request, guest, values);
 }
 
 async function mergedWith(
-  { compose, file, override, redact }: ComposeGuest,
+  { compose, files, redact }: ComposeGuest,
   text: string,
   env: Env,
 ): Promise<Config> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-"));
-  const draft = join(folder, "faultline.yml");
+  const draft = join(folder, GENERATED_FILE);
+  const invalid = (why: string): HarnessError =>
+    new HarnessError(
+      "BAD_SCENARIO",
+      `Compose accepts your project, but not with ${GENERATED_FILE}: ${why}`,
+      {
+        hint: "If an included file has variables of its own, move them to the project's .env. `faultline run` needs no such file.",
+      },
+    );
   try {
     writeFileSync(draft, text);
-    return await readConfig(compose, [file, ...listOf(override), draft], { env, redact });
+    return await readConfig(compose, [...files, draft], { env, redact, invalid });
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function textOf(request: Request, values: Values): string {
-  const { guest, ports } = request;
+function textOf(request: Request, guest: LayeredGuest, values: Values): string {
+  const { ports } = request;
   const { members } = guest;
   const settings = members.map((member) => ({ ...member.settings, ...inputsOf(member, guest) }));
   const manifest = withoutSecrets(manifestOf(guest, ports), guest);
@@ -101,6 +116,7 @@ function textOf(request: Request, values: Values): string {
   const front = cluster.services[frontName] as ShippedService;
   const services = {
     ...Object.fromEntries(members.map((member) => [member.name, placeholderOf(member, guest)])),
+    ...Object.fromEntries(guest.leftOut.map((name) => [name, LEFT_OUT])),
     ...cluster.services,
     controller: liveControllerOf(controller as ShippedService, request),
     [frontName]: {
@@ -112,7 +128,9 @@ function textOf(request: Request, values: Values): string {
     [SETUP]: { ...setup, depends_on: { [CHECK]: { condition: "service_completed_successfully" } } },
     [CHECK]: { ...setup, ...checkOf(guest, values, request.command) },
   };
-  return composeText({ ...cluster, services });
+  const volumes = { ...cluster.volumes, ...imageVolumesOf(guest) };
+  const documents = [...earlierDocumentsOf(guest), { ...cluster, services, volumes }];
+  return documents.map(composeText).join("---\n");
 }
 
 /** It does not depend on the application, which depends on it. */
@@ -158,6 +176,11 @@ function placeholderOf(member: Member, guest: ComposeGuest): object {
   const mounts = member.settings.volumes
     .filter((mount) => !mirrored.includes(mount))
     .map((mount) => (mount.type === "bind" ? readOnlyMountOf(mount, guest) : mount));
+  // Docker would make an anonymous volume of each, which `down` leaves.
+  const covers = mirrored
+    .map(targetOf)
+    .filter((target) => member.image.config.Volumes.some((it) => posix.resolve("/", it) === target))
+    .map((target) => ({ type: "tmpfs", target }));
   // `up --wait` accepts an exit only of a service whose completion another one waits for.
   const mustComplete = Object.values(guest.config.services).some(
     (service) => service.depends_on[member.name]?.condition === "service_completed_successfully",
@@ -170,7 +193,7 @@ function placeholderOf(member: Member, guest: ComposeGuest): object {
     restart: "no",
     stop_signal: "SIGTERM",
     networks: replacing(["clients"]),
-    volumes: replacing([`${RUNTIME_VOLUME}:${RUNTIME}:ro`, ...literal(mounts)]),
+    volumes: replacing([`${RUNTIME_VOLUME}:${RUNTIME}:ro`, ...literal([...mounts, ...covers])]),
     healthcheck: replacing({ test: ["CMD", BUSYBOX, "true"], interval: "2s" }),
     depends_on: Object.fromEntries(awaited.map((name) => [name, HEALTHY])),
   };

@@ -11,12 +11,23 @@ export function problemsOfProject(guest: ComposeGuest): readonly Problem[] {
   const ofBorder = guest.members.flatMap((member) =>
     guest.outside.flatMap((other) => problemsBetween(member, other, guest)),
   );
-  return [...problemsOfNames(guest), ...ofBorder];
+  const ofProfiles = guest.members.flatMap(({ name, settings }) =>
+    guest.inactive
+      .filter((other) => Object.hasOwn(settings.depends_on, other))
+      .map((other) => ({
+        text: `${name} depends on ${other}, whose profile is off. Add that profile to COMPOSE_PROFILES`,
+        add: other,
+      })),
+  );
+  return [...problemsOfNames(guest), ...ofBorder, ...ofProfiles];
 }
 
-function problemsOfNames({ config, members, outside, level }: ComposeGuest): readonly Problem[] {
+function problemsOfNames(guest: ComposeGuest): readonly Problem[] {
+  const { config, members, outside, level } = guest;
   const shipped = shippedCluster(level);
-  const services = [...members.map(({ name }) => name), ...outside];
+  // faultline.yml is merged with every service of the files.
+  const idle = guest.isIsolated ? [] : [...guest.inactive, ...guest.leftOut];
+  const services = [...members.map(({ name }) => name), ...outside, ...idle];
   const clashes = [
     ...services
       .flatMap((service) => namesOf(service, config))
@@ -62,10 +73,6 @@ function problemsBetween(member: Member, other: string, guest: ComposeGuest): re
     problems.push({
       text: `${other} shares the namespaces of ${name}, which move between hosts. Connect to ${name} by name`,
     });
-  if (Object.hasOwn(settings.depends_on, other) && listOf(service["profiles"]).length > 0)
-    problems.push({
-      text: `The hosts of ${name} always start, but ${other} has a profile. Remove that profile`,
-    });
   return problems;
 }
 
@@ -76,10 +83,14 @@ const PORT_VARIABLES = {
 } as const;
 
 /** @param merged the user's file with the generated one */
-export function problemsOfPublished(own: Config, merged: Config): readonly string[] {
+export function problemsOfPublished(
+  { config: own, leftOut }: ComposeGuest,
+  merged: Config,
+): readonly string[] {
   return Object.entries(PORT_VARIABLES).flatMap(([service, variable]) => {
     const port = Number(merged.services[service]?.ports[0]?.published);
     return Object.entries(own.services)
+      .filter(([name]) => !leftOut.includes(name))
       .filter(
         ([, { ports }]) => port > 0 && ports.some(({ published }) => Number(published) === port),
       )

@@ -7,7 +7,7 @@ import {
   secretSourcesOf,
   variablesUsedBy,
 } from "../manifest/written-secrets.ts";
-import { listOf, pathIn } from "../read/fields.ts";
+import { pathIn } from "../read/fields.ts";
 import type { ComposeGuest } from "../read/members.ts";
 
 interface SecretInputs {
@@ -20,10 +20,10 @@ interface SecretInputs {
 
 /** It binds the project's whole folder, so an env file may be added later, or be missing in a copy. */
 export function secretInputsOf(
-  { file, override }: Pick<ComposeGuest, "file" | "override">,
+  { file, files }: Pick<ComposeGuest, "file" | "files">,
   values: Env,
 ): SecretInputs {
-  const found = secretSourcesOf([file, ...listOf(override)], values);
+  const found = secretSourcesOf(files, values);
   const project = { file: `${realpathSync(dirname(file))}/compose.yml` };
   const binds = new Map([["project", dirname(file)]]);
   const inContainer = (path: string): string => {

@@ -2,16 +2,14 @@
 import { createHash } from "node:crypto";
 import { attemptWith, excerptOf, type Redact } from "../../../docker/command.ts";
 import type { CommandLine, Config, Env } from "../../../docker/file/deployment.ts";
-import { type ImageConfig, readArchitecture, readImage } from "../../../docker/image.ts";
+import { builderOf, imageOf, servicesAlike } from "../../../docker/file/image-names.ts";
+import { type InspectedImage, readImage } from "../../../docker/image.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { composeText, without } from "./compose-yaml.ts";
 
-export interface Image {
+export interface Image extends InspectedImage {
   readonly tag: string;
   readonly isBuilt: boolean;
-  readonly config: ImageConfig;
-  /** As Docker names it, such as `amd64`. */
-  readonly architecture: string;
 }
 
 interface Project {
@@ -24,10 +22,11 @@ interface Project {
 }
 
 /** The service that builds or names the image of this one. Services with one image have one owner. */
-export function imageOwnerOf(name: string, { services }: Config): string {
-  const image = services[name]?.image;
-  const alike = Object.keys(services).filter((other) => image && services[other]?.image === image);
-  return alike.find((other) => services[other]?.build !== undefined) ?? alike[0] ?? name;
+export function imageOwnerOf(name: string, config: Config): string {
+  const { services } = config;
+  const hasSamePlatform = (other: string): boolean =>
+    services[other]?.platform === services[name]?.platform;
+  return builderOf(name, config) ?? servicesAlike(name, config).find(hasSamePlatform) ?? name;
 }
 
 /** Returns the error, since `--without` may yet leave the service out. */
@@ -37,18 +36,16 @@ export async function fetchImage(
   env: Env,
 ): Promise<Image | HarnessError> {
   const { compose, config, redact } = project;
-  const { image: named = `${config.name}-${name}`, build } = config.services[name] ?? {};
+  const { build, platform } = config.services[name] ?? {};
+  const named = imageOf(name, config);
   const isBuilt = build !== undefined;
   const isRetagged = isBuilt && project.isIsolated;
   const digest = createHash("sha256").update(`${build?.context} ${named}`).digest("hex");
   const tag = isRetagged ? `localhost/faultline-member:${digest.slice(0, 12)}` : named;
   const attempt = attemptWith(env);
   const read = async (): Promise<Image | null> => {
-    const [found, architecture] = await Promise.all([
-      readImage(tag, attempt),
-      readArchitecture(tag, attempt),
-    ]);
-    return found && { tag, isBuilt, config: found, architecture };
+    const found = await readImage(tag, attempt, { platform });
+    return found && { ...found, tag, isBuilt };
   };
   const present = isBuilt ? null : await read();
   if (present !== null) return present;
@@ -60,6 +57,11 @@ export async function fetchImage(
   );
   const fetched = isOk ? await read() : null;
   if (fetched !== null) return fetched;
+  if (isOk) {
+    const message = `Docker has no settings of ${named} for ${platform ?? "this machine's platform"}`;
+    const hint = `Give ${name} the platform of its image, as in \`platform: linux/amd64\`.`;
+    return new HarnessError("COMPOSE_FAILED", message, { hint });
+  }
   return new HarnessError(
     "COMPOSE_FAILED",
     `cannot ${verb} ${named}:${excerptOf(stderr, redact, 3)}`,

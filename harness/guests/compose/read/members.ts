@@ -1,19 +1,19 @@
 /** Chooses the members of a compose guest: the services that run on the pair. */
-import { basename } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import type { ServiceConfig } from "../../../docker/file/deployment.ts";
-import { withoutIdle } from "../../../docker/file/left-out.ts";
+import type { Config, ServiceConfig } from "../../../docker/file/deployment.ts";
+import { withLodgers, withoutIdle } from "../../../docker/file/left-out.ts";
+import { refusedServicesOf } from "../../../docker/file/refusals.ts";
 import { nodesOf, type StackNode } from "../../../docker/file/stack.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
+import { quoted } from "../../../support/command-line.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
 import type { BootOrder } from "../manifest/manifest.ts";
 import type { Invocation } from "../servers/server.ts";
 import { invocationOf, listOf, withDependencies } from "./fields.ts";
 import { type Image, imageOwnerOf } from "./images.ts";
-import { joinGuest } from "./name.ts";
-import { type Problem, problemsOfSettings } from "./refusals.ts";
-import type { GuestSource } from "./source.ts";
+import { hasTcpTwin, type Problem, problemsOfSettings } from "./refusals.ts";
+import { type GuestSource, guestNameIn } from "./source.ts";
 
 export type Level = 1 | 2 | 3;
 export type Options = Readonly<Record<string, unknown>>;
@@ -32,6 +32,8 @@ export interface ComposeGuest extends GuestSource {
   readonly members: readonly Member[];
   /** The other services that start. */
   readonly outside: readonly string[];
+  /** The services of `--without`. No other service waits for one. */
+  readonly leftOut: readonly string[];
   readonly level: Level;
   readonly boot: BootOrder;
 }
@@ -50,15 +52,16 @@ export function chooseMembers(
   options: Options = {},
   level: Level = 2,
 ): ComposeGuest {
-  const { config, listed } = source;
-  const without = namesIn(options["without"]);
+  const { listed } = source;
+  const without = namesIn(options["without"]).filter((name) => !source.inactive.includes(name));
   const both = listed.find((name) => without.includes(name));
   if (both !== undefined) {
     const hint = "Leave it out of --without.";
     throw new HarnessError("BAD_SCENARIO", `--without: ${both} is the protected service`, { hint });
   }
   // This refuses an unknown name.
-  if (without.length > 0) withoutIdle(config, without);
+  if (without.length > 0) withoutIdle(source.config, without);
+  const config = withoutNeedsOf(source.config, without);
   const started = source.active.filter((name) => !without.includes(name));
   const chosen = listed.length === 0 ? started : listed;
   const names = withDependencies(config, chosen).filter((name) => chosen.includes(name));
@@ -66,16 +69,27 @@ export function chooseMembers(
     .filter(([name]) => names.includes(name))
     .flatMap(([name, service]) => problemsOfSettings(name, service));
   if (names.length === 0) problems.push({ text: "None of its services would start" });
-  refuseGuest({ ...source, members: names.map((name) => ({ name })) }, problems);
-  const members = names.map((name) => memberOf(name, source));
+  const reduced = { ...source, config, leftOut: without };
+  refuseGuest({ ...reduced, members: names.map((name) => ({ name })) }, problems);
+  const members = names.map((name) => memberOf(name, reduced));
   const outside = started.filter((name) => !names.includes(name));
-  const guest = { ...source, members, outside, level, boot: bootOf(options, level) };
+  const guest = { ...reduced, members, outside, level, boot: bootOf(options, level) };
   if (level === 3)
     refuseGuest(
       guest,
       members.flatMap((member) => problemsInVm(member, guest)),
     );
   return guest;
+}
+
+function withoutNeedsOf(config: Config, leftOut: readonly string[]): Config {
+  const services = Object.entries(config.services).map(([name, service]) => {
+    const needs = Object.entries(service.depends_on).filter(
+      ([other]) => !leftOut.includes(name) && !leftOut.includes(other),
+    );
+    return [name, { ...service, depends_on: Object.fromEntries(needs) }] as const;
+  });
+  return { ...config, services: Object.fromEntries(services) };
 }
 
 function bootOf({ boot }: Options, level: Level): BootOrder {
@@ -110,16 +124,19 @@ function memberOf(name: string, { config, images }: GuestSource): Member {
   const image = images.get(imageOwnerOf(name, config));
   if (image instanceof HarnessError) throw image;
   invariant(node !== undefined && image !== undefined, "a member is one container with an image");
+  const ports = node.config.ports.filter((port) => !hasTcpTwin(port, node.config));
   return {
     name,
     node,
-    settings: node.config,
+    settings: { ...node.config, ports },
     image,
     invocation: invocationOf(node.config, image.config),
   };
 }
 
-type Refused = GuestSource & { readonly members: readonly Pick<Member, "name">[] };
+interface Refused extends GuestSource, Pick<ComposeGuest, "leftOut"> {
+  readonly members: readonly Pick<Member, "name">[];
+}
 
 /** @throws HarnessError BAD_SCENARIO if there is a problem, with the choice of services that avoids it */
 export function refuseGuest(guest: Refused, problems: readonly Problem[]): void {
@@ -133,13 +150,22 @@ export function refuseGuest(guest: Refused, problems: readonly Problem[]): void 
 }
 
 function otherChoices(guest: Refused, problems: readonly Problem[]): readonly string[] {
+  const { config, leftOut } = guest;
   const added = problems.flatMap(({ add }) => add ?? []);
-  const removed = new Set(problems.flatMap(({ remove }) => remove ?? []));
-  const kept = guest.members.map(({ name }) => name).filter((name) => !removed.has(name));
-  if (kept.length === 0 || added.length + removed.size === 0) return [];
-  // A run would refuse most such services outside the guest too.
-  if (guest.isIsolated && guest.listed.length === 0)
-    return [`If the test can do without: --without ${[...removed].join(",")}`];
-  const other = joinGuest(`./${basename(guest.file)}`, [...new Set([...kept, ...added])]);
-  return [`Or protect other services: --guest ${other}`];
+  const removed = withLodgers(
+    config,
+    problems.flatMap(({ remove }) => remove ?? []),
+  );
+  const kept = guest.members.map(({ name }) => name).filter((name) => !removed.includes(name));
+  if (kept.length === 0 || added.length + removed.length === 0) return [];
+  const leaving = (names: readonly string[]): string =>
+    `--without ${[...new Set([...leftOut, ...names])].join(",")}`;
+  if (guest.listed.length === 0) return [`If the test can do without: ${leaving(removed)}`];
+  const other = guestNameIn(guest.cwd, { ...guest, listed: [...new Set([...kept, ...added])] });
+  // A run would refuse these outside the guest too.
+  const unfit = guest.isIsolated
+    ? refusedServicesOf(config).filter((it) => removed.includes(it))
+    : [];
+  const rest = unfit.length === 0 ? "" : ` ${leaving(unfit)}`;
+  return [`Or protect other services: --guest ${quoted(other)}${rest}`];
 }

@@ -1,4 +1,8 @@
-/** The name of a compose guest: `./compose.yml` for a whole stack, or `./compose.yml#app,db`. */
+/**
+ * The name of a compose guest: `./compose.yml` for a whole stack, or `./compose.yml#app,db`. Several
+ * files are separated by commas.
+ */
+import { resolve } from "node:path";
 
 const NAME = /^(.*\.ya?ml)(?:#([^#/]*))?$/is;
 
@@ -17,6 +21,16 @@ export function splitGuest(guest: string): {
 
 export function joinGuest(file: string, listed: readonly string[]): string {
   return listed.length === 0 ? file : `${file}#${listed.join(",")}`;
+}
+
+export function filesOfGuest(guest: string): readonly string[] {
+  return splitGuest(guest).file.split(/(?<=\.ya?ml),/i);
+}
+
+/** The same name, with absolute paths. */
+export function resolveGuest(guest: string, cwd: string): string {
+  const files = filesOfGuest(guest).map((file) => resolve(cwd, file));
+  return files.join(",") + guest.slice(splitGuest(guest).file.length);
 }
 
 /** How messages and results refer to it. */

@@ -26,14 +26,28 @@ const REFUSED_FIELDS = {
   provider: "a member needs an image. Use one",
 } as const;
 
+/** These say what a member gets anyway. */
+const USUAL = ["ipc: private", "ipc: shareable", "runtime: runc", "runtime: crun"];
+
+/** A port beside the same TCP port, as for HTTP/3 or DNS. Its clients fall back to that one. */
+export function hasTcpTwin(
+  port: ServiceConfig["ports"][number],
+  { ports }: ServiceConfig,
+): boolean {
+  const isTcp = ({ protocol = "tcp" }: typeof port): boolean => protocol === "tcp";
+  return !isTcp(port) && ports.some((other) => isTcp(other) && other.target === port.target);
+}
+
 export function problemsOfSettings(name: string, service: ServiceConfig): readonly Problem[] {
   const texts = Object.entries(REFUSED_FIELDS)
     .filter(([field]) => Boolean(service[field]))
+    .filter(([field]) => !USUAL.includes([field, service[field]].join(": ")))
     .map(([field, why]) => `has ${field}, but ${why}`);
   if (replicasOf(service) !== 1)
     texts.push(`has ${replicasOf(service)} replicas, but a member is one container. Use one`);
-  for (const { target, protocol = "tcp" } of service.ports) {
-    if (protocol !== "tcp")
+  for (const port of service.ports) {
+    const { target, protocol = "tcp" } = port;
+    if (protocol !== "tcp" && !hasTcpTwin(port, service))
       texts.push(
         `publishes ${target}/${protocol}, but a switch forwards only TCP. Remove that port`,
       );

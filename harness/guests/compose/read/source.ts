@@ -1,57 +1,49 @@
 /** Reads the compose file that `--guest` names, and the images of the services that may be members. */
-import type { Redact } from "../../../docker/command.ts";
-import { findComposeProgram, readConfig, withOverride } from "../../../docker/file/config.ts";
-import type { CommandLine, Config, Env } from "../../../docker/file/deployment.ts";
+import { relative } from "node:path";
+import { findComposeProgram, withOverride } from "../../../docker/file/config.ts";
+import type { CommandLine, Env } from "../../../docker/file/deployment.ts";
 import { replicasOf } from "../../../docker/file/left-out.ts";
-import { redactorOf } from "../../../docker/file/secrets.ts";
+import { type Model, readModel } from "../../../docker/file/model.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeControls } from "../../../support/input/escape.ts";
 import { requireCompose, requireEngine } from "./engine.ts";
 import { fetchImage, type Image, imageOwnerOf } from "./images.ts";
-import { splitGuest } from "./name.ts";
+import { filesOfGuest, joinGuest, resolveGuest, splitGuest } from "./name.ts";
 import { problemsOfSettings } from "./refusals.ts";
 
-export interface GuestSource {
-  /** Absolute. */
+export interface GuestSource extends Model {
+  /** The first of `files`. Its folder is the project's. */
   readonly file: string;
-  /** The override file beside it. */
-  readonly override: string | undefined;
+  /** The files that `--guest` must name, so that it needs no `COMPOSE_FILE`. */
+  readonly named: readonly string[];
+  /** Where the user stands. */
+  readonly cwd: string;
   /** The services after `#`. Empty for a whole stack. */
   readonly listed: readonly string[];
-  /** The Compose command, with every profile on. */
-  readonly compose: CommandLine;
-  /** It holds secrets. */
-  readonly config: Config;
-  /** The services that `docker compose up` would start. */
+  /** The services that start: those of `docker compose up`, and the listed ones. */
   readonly active: readonly string[];
   /** By `imageOwnerOf`. A service whose settings are refused has none. */
   readonly images: ReadonlyMap<string, Image | HarnessError>;
   /** It is read for a run, which changes nothing of the user's project. */
   readonly isIsolated: boolean;
-  readonly redact: Redact;
 }
 
-/**
- * @param guest with an absolute path
- * @throws HarnessError BAD_SCENARIO, NO_DOCKER
- */
+/** @throws HarnessError BAD_SCENARIO, NO_DOCKER */
 export async function readSource(
   guest: string,
   env: Env,
-  { isIsolated }: Pick<GuestSource, "isIsolated">,
+  { cwd, isIsolated }: Pick<GuestSource, "cwd" | "isIsolated">,
 ): Promise<GuestSource> {
-  const { file, listed } = splitGuest(guest);
-  const files = withOverride([file]);
+  const { listed } = splitGuest(guest);
+  const typed = filesOfGuest(resolveGuest(guest, cwd));
+  const usual = withOverride(typed);
   const program = await findComposeProgram(env);
   await requireCompose(program, env);
-  const compose = [...program, "--profile=*"] as const;
-  const given = { files, envFile: [] };
-  const config = await readConfig(compose, files, { env, redact: redactorOf(given, env) });
-  const redact = redactorOf(given, env, config);
-  requireListed(config, file, listed);
-  const hasProfiles = Object.values(config.services).some((service) => "profiles" in service);
-  const plain = hasProfiles ? await readConfig(program, files, { env, redact }) : config;
-  const active = Object.entries(plain.services).flatMap(([name, service]) =>
+  const model = await readModel({ files: typed, envFile: [], cwd, named: listed, program }, env);
+  const { files, config, redact } = model;
+  const [file = ""] = files;
+  requireListed(model, listed);
+  const active = Object.entries(config.services).flatMap(([name, service]) =>
     replicasOf(service) > 0 ? name : [],
   );
   const owners = Object.entries(config.services)
@@ -59,20 +51,34 @@ export async function readSource(
     .filter(([name, service]) => problemsOfSettings(name, service).length === 0)
     .map(([name]) => imageOwnerOf(name, config));
   if (owners.length > 0) await requireEngine(env);
-  const withFiles = [...compose, ...files.flatMap((path) => ["-f", path])] as const;
+  const compose = [...model.compose, ...files.flatMap((path) => ["-f", path])] as const;
   const images = new Map<string, Image | HarnessError>();
   for (const owner of new Set(owners))
-    images.set(
-      owner,
-      await fetchImage(owner, { compose: withFiles, config, redact, isIsolated }, env),
-    );
-  return { file, override: files[1], listed, compose, config, active, images, isIsolated, redact };
+    images.set(owner, await fetchImage(owner, { compose, config, redact, isIsolated }, env));
+  const named = files.join() === usual.join() ? typed : files;
+  return { ...model, file, named, cwd, listed, active, images, isIsolated };
 }
 
-function requireListed({ services }: Config, file: string, listed: readonly string[]): void {
-  const unknown = listed.find((name) => !Object.hasOwn(services, name));
+/** The value of `--guest` for a command that runs in this folder. */
+export function guestNameIn(
+  folder: string,
+  { named, listed }: Pick<GuestSource, "named" | "listed">,
+): string {
+  const paths = named.map((path) => relative(folder, path).replace(/^(?!\.\.\/)/, "./"));
+  return joinGuest(paths.join(","), listed);
+}
+
+/** For the project of a run, where some of the cluster's own services have a profile. */
+export function composeOfRun({ compose }: GuestSource): CommandLine {
+  return [...compose, "--profile=*"];
+}
+
+function requireListed({ files, config, inactive }: Model, listed: readonly string[]): void {
+  const unknown = listed.find((name) => !Object.hasOwn(config.services, name));
   if (unknown === undefined) return;
-  throw new HarnessError("BAD_SCENARIO", `${file} has no service "${escapeControls(unknown)}"`, {
-    hint: `After #, list some of ${Object.keys(services).join(",")}. Without #, the whole stack is protected.`,
+  const known = [...Object.keys(config.services), ...inactive].join(",");
+  const message = `${files[0]} has no service "${escapeControls(unknown)}"`;
+  throw new HarnessError("BAD_SCENARIO", message, {
+    hint: `After #, list some of ${known}. Without #, the whole stack is protected.`,
   });
 }

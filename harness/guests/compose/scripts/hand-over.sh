@@ -24,9 +24,21 @@ mkdir -p "$own"
 store environment <"/proc/$$/environ"
 for word; do printf '%s\0' "$word"; done | store command
 printf %s "$PWD" | store folder
+{ cat /proc/self/attr/apparmor/current || cat /proc/self/attr/current || :; } 2>/dev/null | store confinement
 [ -e /.faultline-instance ] || cat /proc/sys/kernel/random/uuid >/.faultline-instance
 store instance </.faultline-instance
 [ -n "$image" ] || exit 0
+
+# Docker fills only an empty volume with the image's files, when it creates the container.
+finish() {
+  echo "$digest" >"$roots/names/$image"
+  printf %s "$digest" | store root
+  printf %s "$digest" >/.faultline-digest
+  [ ! -d /.faultline-volumes ] || find /.faultline-volumes -mindepth 2 -maxdepth 2 -exec rm -rf {} +
+  exit 0
+}
+# A container keeps its image, and its first start has emptied the volumes.
+if digest=$(cat /.faultline-digest 2>/dev/null) && [ -d "$roots/whole/$digest" ]; then finish; fi
 
 # Usage: image_files <find's expression>. It skips what Docker and Faultline have added.
 image_files() {
@@ -55,4 +67,4 @@ if [ ! -d "$roots/whole/$digest" ]; then
   mv -T "$partial/root" "$roots/whole/$digest" || [ -d "$roots/whole/$digest" ]
   rm -rf "$partial"
 fi
-printf %s "$digest" | store root
+finish

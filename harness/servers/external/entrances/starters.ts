@@ -7,6 +7,12 @@
 import { attemptWith } from "../../../docker/command.ts";
 import type { Env } from "../../../docker/file/deployment.ts";
 import {
+  type HttpPort,
+  httpPortsOf,
+  isAsLikely,
+  settingsOf,
+} from "../../../docker/file/http-ports.ts";
+import {
   commandOf,
   imageNameOf,
   isTask,
@@ -22,10 +28,9 @@ import { listPublished } from "../../../docker/file/published.ts";
 import { nodesNamed, type StackNode } from "../../../docker/file/stack.ts";
 import { readImage } from "../../../docker/image.ts";
 import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
-import { type HttpPort, httpPortsOf, settingsOf } from "./http-ports.ts";
 
 const MAIN = wordsIn("api backend app application server web gateway");
-const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook");
+const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook studio");
 const COMMAND_LINE = wordsIn("cli wp-?cli");
 /** These route by the site's public name, which a request to the service lacks. */
 const BY_HOST = wordsIn("traefik caddy nginx-proxy");
@@ -68,41 +73,56 @@ export async function entrancesOf(
   if (cluster !== null) return [{ url: cluster, evidence: "the file has only this database" }];
   const stores = services.filter((node) => kindOf(node) === "store");
   const hasStore = (node: StackNode): boolean => stores.some((store) => uses(node, store));
-  const found = candidatesOf(services, hasStore).map(async (node) => {
+  const { candidates, rivals } = candidatesOf(services, hasStore);
+  const found = candidates.map(async (node) => {
     const isOwn = kindOf(node) === "app" && (node.config.build !== undefined || hasStore(node));
-    const best = (ofImage: readonly string[]): HttpPort | undefined => {
+    // Only an application is offered for an unusual port alone.
+    const likely = (ofImage: readonly string[]): readonly HttpPort[] => {
       const ports = httpPortsOf(node, nodes, ofImage);
-      // An unusual port is taken for HTTP only if it is an application's only one.
-      const isOnly = isOwn && new Set(ports.map(({ port }) => port)).size === 1;
-      return ports.find(({ isHttp }) => isHttp || isOnly);
+      return isOwn || ports.some(({ isHttp }) => isHttp) ? ports : [];
     };
-    const { port, evidence = "" } =
-      best([]) ?? best(node.image === undefined ? [] : await exposedBy(node.image, env)) ?? {};
-    const scheme = (port ?? 0) % 1_000 === 443 ? "https" : "http";
-    if (port === undefined) return [];
-    const fixed = listPublished([node]).find(
-      ({ target, published }) => target === port && Number(published) > 0,
-    );
-    const local = fixed && { publishedUrl: `${scheme}://localhost:${fixed.published}` };
-    return { url: `${scheme}://${node.service}:${port}`, ...local, evidence };
+    const declared = likely([]);
+    const isKnown = declared.some(({ isHttp }) => isHttp) || node.image === undefined;
+    const ports = isKnown ? declared : likely(await exposedBy(node, env));
+    const ordered = [...ports.filter((it) => it.isHttp), ...ports.filter((it) => !it.isHttp)];
+    return ordered
+      .filter(({ port }, index) => ordered.findIndex((it) => it.port === port) === index)
+      .map((port, index, all) => {
+        const [best = port] = all;
+        const isAlike = isAsLikely(port, best);
+        return { ...entranceAt(node, port), isTied: index === 0 ? rivals.includes(node) : isAlike };
+      });
   });
-  return (await Promise.all(found)).flat();
+  const lists = (await Promise.all(found)).filter((list) => list.length > 0);
+  const [first = [], ...others] = lists;
+  const untied = (list: readonly Entrance[]): readonly Entrance[] =>
+    list.slice(1).map((it) => ({ ...it, isTied: false }));
+  return [...first, ...others.flatMap((list) => list.slice(0, 1)), ...others.flatMap(untied)];
+}
+
+function entranceAt(node: StackNode, { port, evidence }: HttpPort): Entrance {
+  const scheme = port % 1_000 === 443 ? "https" : "http";
+  const fixed = listPublished([node]).find(
+    ({ target, published }) => target === port && Number(published) > 0,
+  );
+  const local = fixed && { publishedUrl: `${scheme}://localhost:${fixed.published}` };
+  return { url: `${scheme}://${node.service}:${port}`, ...local, evidence, service: node.service };
 }
 
 const IMAGE_WITHIN_MS = 5_000;
 
 /** The TCP ports of an image that the engine has already, such as `80/tcp`. */
-async function exposedBy(image: string, env: Env): Promise<readonly string[]> {
-  const limits = { withinMs: IMAGE_WITHIN_MS };
+async function exposedBy({ image = "", config }: StackNode, env: Env): Promise<readonly string[]> {
+  const limits = { withinMs: IMAGE_WITHIN_MS, platform: config.platform };
   const found = await readImage(image, attemptWith(env), limits).catch(() => null);
-  return found?.ExposedPorts.filter((port) => port.endsWith("/tcp")) ?? [];
+  return found?.config.ExposedPorts.filter((port) => port.endsWith("/tcp")) ?? [];
 }
 
-/** The services that may take the application's requests, the likeliest first. */
+/** The services that may take the application's requests, the likeliest first, and those as likely. */
 function candidatesOf(
   services: readonly StackNode[],
   hasStore: (node: StackNode) => boolean,
-): readonly StackNode[] {
+): { readonly candidates: readonly StackNode[]; readonly rivals: readonly StackNode[] } {
   const hasBackEnd = services.some((node) => kindOf(node) === "app" && hasStore(node));
   // A front end's pages show nothing of the store behind the API.
   const isAside = (node: StackNode): boolean =>
@@ -111,10 +131,12 @@ function candidatesOf(
     (hasBackEnd && SECONDARY.test(node.service) && !hasStore(node));
   const ofKind = (kind: Kind) => services.filter((node) => kindOf(node) === kind && !isAside(node));
   // Without an application, a web server takes its place. A store's load balancer does not.
-  if (ofKind("app").length === 0)
-    return ofKind("proxy").filter(
+  if (ofKind("app").length === 0) {
+    const servers = ofKind("proxy").filter(
       (node) => ofKind("store").length === 0 || (isWebServer(node) && hasStore(node)),
     );
+    return { candidates: servers, rivals: servers };
+  }
   // Using a store outweighs any other sign. A name such as `admin` outweighs a build or a port.
   const scoreOf = (node: StackNode): number =>
     4 * Number(hasStore(node)) +
@@ -130,7 +152,10 @@ function candidatesOf(
     const fronts = proxies.filter((proxy) => uses(proxy, app));
     return app.config.ports.length === 0 || hasTwin ? [...fronts, app] : [app, ...fronts];
   });
-  return [...new Set([...ordered, ...proxies])];
+  const rivals = apps.filter((app) => apps.every((other) => scoreOf(other) <= scoreOf(app)));
+  const candidates = [...new Set([...ordered, ...proxies])];
+  // A proxy that comes first is the way to all of them.
+  return { candidates, rivals: rivals.some((app) => app === candidates[0]) ? rivals : [] };
 }
 
 /** Its image may also hold the application, as `php-nginx` does. */

@@ -6,7 +6,7 @@
 import { type Rewriting, rewrite } from "../../../bed/containers/engine/rewrite.ts";
 import type { Copy } from "../../../docker/copies.ts";
 import type { StackNode } from "../../../docker/file/stack.ts";
-import { type ImageConfig, readImage } from "../../../docker/image.ts";
+import { type InspectedImage, readImage } from "../../../docker/image.ts";
 import type { DeviceVolume } from "../../../docker/isolation.ts";
 import type { RunProject } from "../../../docker/project.ts";
 
@@ -77,16 +77,17 @@ export function writableVolumes(
 
 /** The `VOLUME` paths of a node's image, which is built or pulled if need be. */
 export async function imageVolumesOf(
-  { name }: StackNode,
+  { name, config: { platform } }: StackNode,
   project: RunProject,
   rewriting: Rewriting,
 ): Promise<readonly string[]> {
   const file = rewrite(rewriting);
   const services = file["services"] as Readonly<Record<string, { image: string; build?: object }>>;
   const { image = "", build } = services[name] ?? {};
-  const read = (): Promise<ImageConfig | null> => readImage(image, project.attempt);
+  const read = (): Promise<InspectedImage | null> =>
+    readImage(image, project.attempt, { platform });
   const present = await read();
-  if (present !== null) return present.Volumes;
+  if (present !== null) return present.config.Volumes;
   await project.compose(file, build === undefined ? "pull" : "build", name);
-  return (await read())?.Volumes ?? [];
+  return (await read())?.config.Volumes ?? [];
 }

@@ -17,7 +17,7 @@ await t.test("a member must find all that it needs in the VM", async (t) => {
   const partial = guestOf(services, { listed: ["web"] });
   t.throws(() => chooseMembers(partial, {}, 3), {
     message: /web depends on app, but at Level 3/,
-    hint: /--guest \.\/compose\.yml#web,db,app\n/,
+    hint: /--guest '\.\/compose\.yml#web,db,app'\n/,
   });
   const whole = guestOf(services, { listed: ["web", "db", "app"] });
   t.equal(chooseMembers(whole, {}, 3).members.length, 3);

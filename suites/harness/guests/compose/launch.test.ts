@@ -84,32 +84,34 @@ await t.test("what cannot work is refused, with the choice that avoids it", asyn
   t.doesNotThrow(() => single({ privileged: false, command: ["1234"] }));
   t.throws(() => single({ network_mode: "host", scale: 2 }), /network_mode.*2 replicas/s);
   const services = { db: {}, app: {}, proxy: { pre_start: [{}] } };
-  t.throws(() => guestOf(services), {
+  t.throws(() => guestOf(services), { code: "BAD_SCENARIO", hint: /--without proxy\n/ });
+  t.throws(() => guestOf(services, { listed: ["db", "proxy"] }), {
     code: "BAD_SCENARIO",
-    hint: /--guest \.\/compose\.yml#db,app\n/,
-  });
-  t.throws(() => guestOf(services, { isIsolated: true }), {
-    code: "BAD_SCENARIO",
-    hint: /--without proxy\n/,
+    hint: /--guest '\.\/compose\.yml#db'\n/,
   });
   const beside = (others: object): string =>
     textOf(problemsOfProject(single(after("vault", "started"), POSTGRES, others)[1]));
   t.equal(beside({ vault: {} }), "");
-  t.match(
-    beside({ vault: { profiles: ["full"] }, controller: {} }),
-    /service controller.*vault has a profile/,
-  );
+  t.match(beside({ vault: {}, controller: {} }), "service controller");
+  const [, needy] = single(after("vault", "started"));
+  t.match(problemsOfProject({ ...needy, inactive: ["vault"] }), [
+    { text: /vault, whose profile is off/, add: "vault" },
+  ]);
   const publishing = (name: string) =>
-    guestOf({ [name]: { ports: [{ target: 1, published: "6380" }] } }).config;
-  t.match(problemsOfPublished(publishing("cache"), publishing("switch-a")), [/FAULTLINE_PORT /]);
+    guestOf({ [name]: { ports: [{ target: 1, published: "6380" }] } });
+  t.match(problemsOfPublished(publishing("cache"), publishing("switch-a").config), [
+    /FAULTLINE_PORT /,
+  ]);
 });
 
 await t.test("no secret is copied into faultline.yml", async (t) => {
   const folder = t.testdir({
-    "compose.yml": "services: { db: { healthcheck: { test: 'ping $WORD $$HOME' } } }",
+    "compose.yml": `services: { db: { healthcheck: { test: 'ping $WORD $$HOME' }, entrypoint: 'run "-w $WORD"' } }`,
   });
-  const guestWith = (db: object): ComposeGuest => single(db, POSTGRES, {}, folder)[1];
+  const layers = [{ file: join(folder, "compose.yml"), folder }];
+  const guestWith = (db: object) => ({ ...single(db, POSTGRES, {}, folder)[1], layers });
   const checked = guestWith({
+    entrypoint: ["run", "-w 1234"],
     command: ["1234"],
     environment: { A: "1234" },
     healthcheck: { test: ["CMD-SHELL", "ping 1234 $HOME"] },
@@ -117,9 +119,8 @@ await t.test("no secret is copied into faultline.yml", async (t) => {
   t.match(JSON.stringify(plan(checked)), "1234");
   t.notMatch(JSON.stringify(withoutSecrets(plan(checked), checked)), "1234");
   t.same([...problemsOfFiles(checked), ...problemsOfChecks(checked, { VALUE_WORD: "1234" })], []);
-  t.match(textOf(problemsOfChecks(checked, {})), "secret in its health check");
-  t.match(textOf(problemsOfFiles(guestWith({ entrypoint: ["1234"] }))), "secret in its entrypoint");
-  t.match(textOf(problemsOfFiles(guestOf({ web: {} }, { folder }))), "included file");
+  t.match(textOf(problemsOfChecks(checked, {})), /its health check.*its entrypoint/);
+  t.match(textOf(problemsOfFiles({ ...guestOf({ web: {} }), layers })), "remote file");
 });
 
 /** An environment whose `docker` takes its replies from variables. */
@@ -147,8 +148,7 @@ await t.test("only a change of a copied setting outdates the generated file", as
     fingerprintOf(
       {
         service: "db",
-        compose: `services: { db: { image: "pg:$TAG", ${db} } }`,
-        override: "",
+        layers: [`services: { db: { image: "pg:$TAG", ${db} } }`],
         dockerfile: "",
       },
       { VALUE_TAG: tag },

@@ -15,7 +15,7 @@ import {
 } from "../../../../harness/servers/external/entrances/starters.ts";
 
 const dir = t.testdir({
-  docker: `#!/bin/sh\ncase "$*" in *" example/pulled") echo '{"ExposedPorts":{"53/udp":{},"7070/tcp":{}}}';; *) exit 1;; esac\n`,
+  docker: `#!/bin/sh\ncase "$*" in *" example/pulled") echo '[{"Architecture":"amd64","Config":{"ExposedPorts":{"53/udp":{},"7070/tcp":{}}}}]';; *) exit 1;; esac\n`,
   Caddyfile: "example.org\n# reverse_proxy app:1\nreverse_proxy app:7400\n",
   Dockerfile: `ARG NODE=24
 FROM --platform=$BUILDPLATFORM node:\${NODE} AS base
@@ -113,7 +113,7 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
   ],
   "several unusual ports": [
     `app: { image: x, ports: [7349, 7350], needs: [db] } | ${DB}`,
-    undefined,
+    "http://app:7349",
   ],
   "the user interface of a server without HTTP": [
     `engine: { image: x, needs: [db] } | engine-ui: { image: y, ports: [8080] } | ${DB}`,
@@ -143,6 +143,25 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
 await t.test("the URL is the application's, or there is none", async (t) => {
   for (const [name, [services, url]] of Object.entries(CASES))
     t.equal((await entrancesOf(nodes(services), { PATH: dir }))[0]?.url, url, name);
+});
+
+await t.test("every port is offered, and a tie is marked", async (t) => {
+  const app = (name: string, settings: string): string =>
+    `${name}: { image: x, needs: [db], ${settings} }`;
+  const ports = 'environment: { PORT: "7700", METRICS_PORT: "8081" }';
+  for (const [services, expected] of [
+    [app("app", `ports: [8081, 7700], ${ports}`), "app:7700 app:8081"],
+    [app("app", "ports: [9464, 4567]"), "app:4567 app:9464"],
+    [app("app", "ports: [3000, 8080, 443]"), "app:3000= app:8080= app:443"],
+    [`${app("blog", "ports: [3000]")} | ${app("wiki", "ports: [80]")}`, "blog:3000= wiki:80="],
+  ]) {
+    const found = await entrancesOf(nodes(`${services} | ${DB}`), { PATH: dir });
+    const isTie = found.slice(1).some(({ isTied }) => isTied);
+    const shown = found.map(
+      ({ url, isTied }) => url.replace(/.*\//, "") + (isTie && isTied ? "=" : ""),
+    );
+    t.equal(shown.join(" "), expected);
+  }
 });
 
 await t.test("an installer in the application's image is no candidate", async (t) => {

@@ -37,7 +37,7 @@ await t.test("a refused service can be left out, and mistakes are named", { skip
   });
   const run = "run any/kill-primary";
   for (const [line, message] of [
-    ["list --system ./compose.yml", /--without shipper\n[\s\S]*`!override`/],
+    ["list --system ./compose.yml", /--without shipper,tap\n[\s\S]*`!override`/],
     ["list --system ./compose.yml --without shipper", /tap shares .*\n.*--without tap/],
     ["list --system ./compose.yml --without shiper", /no service "shiper"/],
     [`list ${SYSTEM} --env-file none.env`, /none\.env/],

@@ -2,12 +2,11 @@
  * What is refused before a protected service's application starts. It needs Compose, but a script
  * stands in for the engine. A command that is not refused ends at that script, with status 3.
  */
-import { chmodSync, cpSync, writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
-import { execa } from "execa";
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
-import { findComposeProgram } from "../../../../harness/docker/file/config.ts";
 import { skipWithoutDocker as skip } from "../../../support/docker.ts";
+import { useFakeEngine } from "../../../support/fake-engine.ts";
 import { linesAdvisedBy } from "../../../support/hints.ts";
 import { edit, GUESTBOOK } from "../../../support/protected-stack.ts";
 import { inProject } from "../../../support/stacks.ts";
@@ -15,22 +14,10 @@ import { inProject } from "../../../support/stacks.ts";
 const options = { skip, timeout: 300_000 };
 t.setTimeout(2 * options.timeout);
 const REFUSED = 4;
-const IMAGE = { Cmd: ["postgres"], Volumes: { "/var/lib/postgresql": {} } };
 const cwd = t.testdir({ bin: {} });
 
 if (skip === false) {
-  const [program, ...words] = await findComposeProgram(process.env);
-  const { stdout: path } = await execa("sh", ["-c", `command -v ${program}`]);
-  const script = `#!/bin/sh
-case "$*" in
-  compose*" config"* | "compose version"*) shift; exec ${path} ${words.join(" ")} "$@" ;;
-  compose*" build -- app") ;;
-  compose*) exit 1 ;;
-  "image inspect"*) echo '${JSON.stringify(IMAGE)}' ;;
-esac`;
-  writeFileSync(join(cwd, "bin/docker"), script);
-  chmodSync(join(cwd, "bin/docker"), 0o755);
-  process.env["PATH"] = [join(cwd, "bin"), process.env["PATH"]].join(delimiter);
+  await useFakeEngine(join(cwd, "bin"));
   cpSync(GUESTBOOK, cwd, { recursive: true });
   cpSync(join(cwd, "compose.yml"), join(cwd, "more.yml"));
   const more = `services:

@@ -17,6 +17,8 @@ done
 kernel="console=ttyS0 8250.nr_uarts=1 quiet panic=-1 no_timer_check tsc=reliable nowatchdog"
 # These would cost the emulator time, or a checkpoint pages.
 kernel="$kernel mitigations=off cryptomgr.notests init_on_alloc=0 transparent_hugepage=never audit=0"
+# The members' plan names the engine's AppArmor profile, which this kernel does not have.
+kernel="$kernel apparmor=0"
 export QEMU_MODULE_DIR=$vm/emulator
 # A modern virtio device would add the state of 1,024 queues to each checkpoint.
 exec setpriv --reuid=65534 --regid=65534 --clear-groups --pdeathsig KILL -- \

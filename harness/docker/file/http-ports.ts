@@ -1,11 +1,11 @@
 /**
  * Guesses on which ports a compose service answers HTTP, and records the evidence for each.
- * starters.ts uses `httpPortsOf` for the URL that `faultline init` suggests.
+ * They give the URL that `faultline init` suggests, and the port that ends a web server's boot.
  */
-import { builtFrom } from "../../../docker/file/dockerfile.ts";
-import { commandOf, imageNameOf, kindOf, wordsIn } from "../../../docker/file/kinds.ts";
-import { contentOf } from "../../../docker/file/sources.ts";
-import { nodesNamed, type StackNode } from "../../../docker/file/stack.ts";
+import { builtFrom } from "./dockerfile.ts";
+import { commandOf, imageNameOf, kindOf, wordsIn } from "./kinds.ts";
+import { contentOf } from "./sources.ts";
+import { nodesNamed, type StackNode } from "./stack.ts";
 
 export interface HttpPort {
   readonly port: number;
@@ -36,6 +36,10 @@ const LOCAL = /^(localhost|127\.0\.0\.1|0\.0\.0\.0)$/;
 /** `--port 8000`, `-b 0.0.0.0:8000` and `--listen=:8000`. */
 const LISTENS = /(?:--(?:http-)?port[=\s",]+|(?:0\.0\.0\.0|[\s="]):)(\d{2,5})\b/g;
 const PORT_VARIABLE = /^((APP|API|HTTP|WEB|SERVER)_)?PORT$|^ASPNETCORE_(URLS|HTTP_PORTS)$/;
+const ASIDE_VARIABLE =
+  /(METRICS?|PROMETHEUS|ADMIN|MANAGEMENT|MONITOR\w*|HEALTH\w*|DEBUG\w*|PPROF|GRPC|SSH)_(\w+_)?(PORT|ADDR\w*)$/i;
+/** The default of OpenTelemetry's exporter. */
+const METRICS_PORT = 9_464;
 const PROXY_SETTING = /^(traefik\.(http\..*\.server\.)?port|caddy.*reverse_proxy|VIRTUAL_PORT)$/i;
 
 function portsIn(text: string, isHost: (host: string) => boolean): readonly number[] {
@@ -112,8 +116,10 @@ export function httpPortsOf(
   );
   const usual = known.map(([port]) => Number(port));
   const listened = [...command.matchAll(LISTENS)].map(([, port]) => Number(port));
+  const named = [...listened, ...valuesOf(PORT_VARIABLE)].filter((it) => node.ports.includes(it));
   const all = [
     ...proven,
+    ...from("its command or environment", named, true).filter(({ port }) => !NOT_HTTP.has(port)),
     ...from("its ports or expose", node.ports),
     ...from("its command or environment", [...listened, ...valuesOf(PORT_VARIABLE)]),
     ...from("EXPOSE in its Dockerfile", tcp(exposed)),
@@ -122,7 +128,20 @@ export function httpPortsOf(
   ];
   // A health check may use a management port beside the published one.
   const isDeclared = ({ port }: HttpPort): boolean => node.ports.includes(port);
-  return [...all.filter(isDeclared), ...all.filter((found) => !isDeclared(found))];
+  const aside = [...valuesOf(ASIDE_VARIABLE), METRICS_PORT].filter((it) => !named.includes(it));
+  const isAside = ({ port }: HttpPort): boolean => aside.includes(port);
+  const ordered = [...all.filter(isDeclared), ...all.filter((found) => !isDeclared(found))];
+  const last = ordered
+    .filter(isAside)
+    .map(({ port }) => ({ port, evidence: "a port for metrics or administration", isHttp: false }));
+  return [...ordered.filter((found) => !isAside(found)), ...last];
+}
+
+/** Nothing tells these two ports of one service apart. */
+export function isAsLikely(one: HttpPort, other: HttpPort): boolean {
+  return (
+    one.port !== other.port && one.evidence === other.evidence && rankOf(one) === rankOf(other)
+  );
 }
 
 /** A stack's certificate is rarely one that a client trusts, so plain HTTP comes first. */

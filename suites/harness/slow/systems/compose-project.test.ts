@@ -1,0 +1,190 @@
+/** `init --guest` takes a project as Compose does. It needs Compose, but a script stands in for the engine. */
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import t from "tap";
+import { findComposeProgram, readConfig } from "../../../../harness/docker/file/config.ts";
+import { builderOf } from "../../../../harness/docker/file/image-names.ts";
+import { readModel } from "../../../../harness/docker/file/model.ts";
+import { skipWithoutDocker as skip } from "../../../support/docker.ts";
+import { useFakeEngine } from "../../../support/fake-engine.ts";
+import { inProject } from "../../../support/stacks.ts";
+
+const options = { skip, timeout: 300_000 };
+t.setTimeout(2 * options.timeout);
+const root = t.testdir();
+if (skip === false) await useFakeEngine(join(root, "bin"));
+
+const DB = "db: { image: postgres:18, environment: { POSTGRES_PASSWORD: Zq-main-7 } }";
+const APP = "image: shop, ports: [8080:8080]";
+let count = 0;
+
+function project(files: Readonly<Record<string, string>>): string {
+  count += 1;
+  const folder = join(root, `project-${count}`);
+  for (const [path, text] of Object.entries({ ".git/HEAD": "", ...files })) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  return folder;
+}
+
+function modelOf(cwd: string, file = "compose.yml", env = {}) {
+  return readModel({ files: [join(cwd, file)], envFile: [], cwd }, { ...process.env, ...env });
+}
+
+/** Runs `init`, and reads the files of its `export` as `docker compose up` would. */
+async function init(cwd: string, flags = "--guest ./compose.yml") {
+  const { out, err } = await inProject(cwd, `init ${flags}`);
+  const [list] = /(?<=COMPOSE_FILE=)\S+/.exec(out) ?? [];
+  if (list === undefined) throw new Error(err);
+  const files = list.split(":").map((file) => join(cwd, file));
+  const compose = await findComposeProgram(process.env);
+  const { services } = await readConfig(compose, files, { env: process.env, redact: String });
+  const generated = readFileSync(join(cwd, "faultline.yml"), "utf8");
+  const workflow = readFileSync(join(cwd, ".github/workflows/faultline-failover.yml"), "utf8");
+  return { out: out.replaceAll(/\s+/g, " "), services, generated, workflow };
+}
+
+await t.test("COMPOSE_FILE chooses the files, if it has the named one", options, async (t) => {
+  const cwd = project({
+    ".env": "export COMPOSE_PATH_SEPARATOR=;\r\nCOMPOSE_FILE='compose.yml;db.yml;faultline.yml'",
+    "compose.yml": `services: { app: { ${APP} } }`,
+    "compose.override.yml": "services: { ignored: { image: x } }",
+    "db.yml": `services: { ${DB} }`,
+    "other.yml": "services: { other: { image: x } }",
+  });
+  const servicesOf = async (file: string, env = {}): Promise<string> =>
+    Object.keys((await modelOf(cwd, file, env)).config.services).join();
+  t.equal(await servicesOf("compose.yml"), "app,db");
+  t.equal(await servicesOf("other.yml"), "other");
+  t.equal(await servicesOf("compose.yml", { COMPOSE_FILE: "compose.yml;other.yml" }), "app,other");
+  writeFileSync(join(cwd, ".env"), "COMPOSE_FILE=compose.yml:db.yml");
+  for (const guest of ["./compose.yml", "./compose.yml,./db.yml"]) {
+    const { out, workflow } = await init(cwd, `--guest ${guest}`);
+    t.match(out, /app, db will run.*COMPOSE_FILE=compose.yml:db.yml:faultline.yml/, guest);
+    t.match(workflow, "--guest ./compose.yml,./db.yml --workload ./requests.http");
+  }
+});
+
+await t.test("only active services count, and an optional one may be off", options, async (t) => {
+  const cwd = project({
+    ".env": "COMPOSE_PROFILES=web",
+    "compose.yml": `services:
+  ${DB}
+  app: { ${APP}, profiles: [web], depends_on: { seed: { condition: service_started, required: false } } }
+  seed: { image: shop, profiles: [demo], env_file: absent.env, depends_on: [db] }`,
+  });
+  const { out, services } = await init(cwd, "--guest ./compose.yml --without seed");
+  t.match(out, /app, db will run.*localhost:8080.*profiles are off: seed/);
+  t.notOk(services["host-a"]?.depends_on["seed"]);
+});
+
+await t.test(
+  "a member gets what all files give it, and no secret is copied",
+  options,
+  async (t) => {
+    const cwd = project({
+      ".env": "STORES=stores\nWORD=Zq-dot-7",
+      "compose.yml": `include: ["\${STORES}/compose.yml"]
+services:
+  db: { shm_size: 256mb }
+  app: { ${APP}, environment: { A: a, B: b }, entrypoint: "/app/start --password '$WORD'" }
+  worker: { image: shop, environment: { A: a }, command: work, ports: [81] }`,
+      "stores/compose.yml": `services: { ${DB} }`,
+      "more/local.yml": `services:
+  db: { environment: { API_TOKEN: Zq-local-7 }, env_file: db.env }
+  app: { environment: { A: !reset null } }
+  worker: { environment: !override { C: c } }`,
+      "db.env": "KEY=Zq-file-7",
+    });
+    const { services, generated } = await init(cwd, "--guest ./compose.yml,./more/local.yml");
+    const handed = (name: string) => services[`faultline-member-${name}`];
+    const all = { POSTGRES_PASSWORD: "Zq-main-7", API_TOKEN: "Zq-local-7", KEY: "Zq-file-7" };
+    t.strictSame(handed("db")?.environment, all);
+    t.strictSame(handed("app")?.environment, { B: "b" });
+    t.strictSame(
+      [handed("worker")?.environment, handed("worker")?.command],
+      [{ C: "c" }, ["work"]],
+    );
+    t.notMatch(generated, "Zq-");
+  },
+);
+
+await t.test("a variable that only an included file sees is named", options, async (t) => {
+  const cwd = project({
+    "compose.yml": "include: [db/compose.yml]",
+    "db/compose.yml": "services: { db: { image: postgres:18, environment: { KEY: $OWN } } }",
+    "db/.env": "OWN=Zq-inner-7",
+  });
+  await t.rejects(init(cwd), /db would get another KEY/);
+  appendFileSync(join(cwd, ".env"), "OWN=Zq-inner-7");
+  await t.resolves(init(cwd));
+});
+
+await t.test("a short password is hidden, except in a path of the file", options, async (t) => {
+  const cwd = project({
+    "compose.yml": `services:
+  db: { image: postgres:18, environment: { POSTGRES_PASSWORD: app } }
+  shop: { image: shop, entrypoint: /app/start.sh, build: ./app/missing }`,
+  });
+  const { redact } = await modelOf(cwd);
+  for (const path of ["run /app/start.sh", `no ${cwd}/app/missing`]) t.equal(redact(path), path);
+  t.equal(redact("-p app me/app@db /hook/app"), "-p [secret] me/[secret]@db /hook/[secret]");
+});
+
+await t.test("shared memory is a tmpfs, and UDP beside TCP is dropped", options, async (t) => {
+  const cwd = project({
+    "compose.yml": `services:
+  db: { image: postgres:18, volumes: [/dev/shm:/dev/shm, /dev/shm/both:/both] }
+  web: { image: shop, ports: [443:443, 443:443/udp], volumes: [/dev/shm:/dev/shm, /dev/shm/both:/in] }`,
+  });
+  const { out, services, generated } = await init(cwd);
+  t.match(out, "will not apply: port 443/udp");
+  t.notMatch(out, "will refuse");
+  t.notMatch(services["switch-a"]?.ports.map(({ protocol }) => protocol).join(), "udp");
+  t.match(generated, '{"target":"/dev/shm","isReadOnly":false,"kind":"memory","options":[]}');
+  t.equal(generated.match(/"shared":"dev-shm-both"/g)?.length, 6, "two members on three hosts");
+  appendFileSync(join(cwd, "compose.yml"), "\n  dns: { image: dns, ports: [53/udp] }");
+  await t.rejects(init(cwd), /dns publishes 53\/udp/);
+});
+
+await t.test(
+  "images are matched as Docker names them, for Compose's platform",
+  options,
+  async (t) => {
+    const cwd = project({
+      ".env": "DOCKER_DEFAULT_PLATFORM=linux/arm64",
+      "compose.yml": `name: shop
+services:
+  web: { build: . }
+  mailer: { image: docker.io/library/shop-web:latest }
+  other: { image: shop-web:1, platform: linux/amd64 }`,
+    });
+    const { config } = await modelOf(cwd);
+    t.same([builderOf("mailer", config), builderOf("other", config)], ["web", undefined]);
+    const platforms = Object.values(config.services).map(({ platform }) => platform);
+    t.same(platforms, ["linux/arm64", "linux/amd64", "linux/arm64"]);
+  },
+);
+
+await t.test("a web server with HTTP and HTTPS needs no option", options, async (t) => {
+  const cwd = project({ "compose.yml": "services: { web: { image: shop, ports: [443, 80] } }" });
+  t.match((await init(cwd)).out, "Client: tcp://vm:80.");
+});
+
+await t.test("the workflow leaves out what a run refuses", options, async (t) => {
+  const files = {
+    "compose.yml": `services:
+  ${DB}
+  app: { ${APP}, depends_on: [db, updater] }
+  updater: { image: updater, volumes: [/var/run/docker.sock:/var/run/docker.sock] }`,
+  };
+  const whole = await init(project(files), "--guest ./compose.yml --without updater");
+  t.match(whole.workflow, "--workload ./requests.http --without updater");
+  t.equal(whole.services["updater"]?.scale, 0);
+  t.notOk(whole.services["host-a"]?.depends_on["updater"]);
+  const some = await init(project(files), "--guest ./compose.yml#db");
+  t.match(some.workflow, "--without updater");
+  t.match(some.out, "A run cannot isolate updater");
+  t.equal(some.services["updater"]?.scale, undefined, "the live cluster keeps it");
+});
