@@ -47,6 +47,7 @@ export function guestOf(
     named: [`${folder}/compose.yml`],
     cwd: folder,
     inactive: [],
+    laterFiles: [],
     listed,
     compose: ["compose"],
     config: v.parse(configSchema, { name: "shop", services: Object.fromEntries(given) }),

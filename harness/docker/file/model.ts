@@ -17,6 +17,8 @@ const SHARED_MEMORY = "/dev/shm";
 export interface Model {
   /** Absolute, in the order in which they are merged. */
   readonly files: readonly string[];
+  /** Those that follow faultline.yml in `COMPOSE_FILE`. They adjust the cluster, and are not read. */
+  readonly laterFiles: readonly string[];
   /** The Compose command that reads them so. */
   readonly compose: CommandLine;
   /** Only the services that are switched on. It holds secrets. */
@@ -39,16 +41,23 @@ interface Request extends Given {
 export async function readModel(request: Request, env: Env): Promise<Model> {
   const usual = withOverride(request.files);
   const { named = [], program = await findComposeProgram(env) } = request;
-  const given = (await filesOfVariable(program, request, env)) ?? { ...request, files: usual };
-  const { files } = given;
+  const given = (await filesOfVariable(program, request, env)) ?? {
+    ...request,
+    files: usual,
+    laterFiles: [],
+  };
+  const { files, laterFiles } = given;
   const plain = withEnvFiles(program, given);
   const reading = { env, redact: redactorOf(given, env) };
   const active = await readConfig(plain, files, reading);
   const isActive = (name: string): boolean => Object.hasOwn(active.services, name);
   const sources = sourcesOf(given, env);
-  const isWider = named.some((name) => !isActive(name));
-  const compose = isWider ? ([...plain, "--profile=*"] as const) : plain;
-  const whole = isWider ? await readConfig(compose, files, reading) : active;
+  const wanted = named.filter((name) => !isActive(name) && sources.optional.includes(name));
+  // Compose switches on a service that it is given. A flag then replaces COMPOSE_PROFILES.
+  const extra =
+    wanted.length === 0 ? null : await readConfig(plain, files, { ...reading, flags: wanted });
+  const compose = extra === null ? plain : withProfilesOf([active, extra], plain);
+  const whole = extra === null ? active : await readConfig(compose, files, reading);
   const chosen = Object.entries(whole.services).filter(
     ([name]) => isActive(name) || named.includes(name),
   );
@@ -62,8 +71,14 @@ export async function readModel(request: Request, env: Env): Promise<Model> {
     return [name, { ...defaults, ...service, depends_on: Object.fromEntries(needed) }] as const;
   });
   const config = withSharedMemory({ ...whole, services: Object.fromEntries(services) });
-  const inactive = sources.services.filter((name) => !names.includes(name));
-  return { files, compose, config, inactive, redact: redactorOf(given, env, config) };
+  const inactive = sources.optional.filter((name) => !names.includes(name));
+  return { files, laterFiles, compose, config, inactive, redact: redactorOf(given, env, config) };
+}
+
+function withProfilesOf(configs: readonly Config[], compose: CommandLine): CommandLine {
+  const services = configs.flatMap((config) => Object.values(config.services));
+  const profiles = new Set(services.flatMap((service) => service["profiles"] ?? []).map(String));
+  return [...compose, ...[...profiles].map((profile) => `--profile=${profile}`)];
 }
 
 function withEnvFiles(program: CommandLine, { envFile }: Pick<Given, "envFile">): CommandLine {
@@ -76,31 +91,35 @@ function mayBeSet(name: string, folder: string, { envFile }: Given, env: Env): b
   return env[name] !== undefined || paths.some((path) => contentOf(path).includes(name));
 }
 
-/** The files of `COMPOSE_FILE`, if the user has named one of them and no other. */
+/** The files of `COMPOSE_FILE`, if the user has named one of them, or all. */
 async function filesOfVariable(
   program: CommandLine,
   request: Request,
   env: Env,
-): Promise<Given | null> {
+): Promise<(Given & Pick<Model, "laterFiles">) | null> {
   const [typed = "", ...others] = request.files;
-  if (others.length > 0) return null;
   for (const folder of new Set([request.cwd, dirname(typed)])) {
     if (!mayBeSet("COMPOSE_FILE", folder, request, env)) continue;
     const names = ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"];
     const compose = withEnvFiles(program, request);
     const [list = "", separator] = await readVariables(compose, folder, names, env);
-    const files = list
+    const all = list
       .split(separator || delimiter)
-      .filter((path) => path !== "" && basename(path) !== GENERATED_FILE)
+      .filter((path) => path !== "")
       .map((path) => resolve(folder, path));
-    if (!files.includes(typed)) continue;
+    const end = [...all.map((path) => basename(path)), GENERATED_FILE].indexOf(GENERATED_FILE);
+    const files = all.slice(0, end);
+    const laterFiles = all.slice(end + 1);
+    const isMeant =
+      others.length === 0 ? files.includes(typed) : files.join() === request.files.join();
+    if (!isMeant) continue;
     withOverride(files);
     const project = dirname(files[0] ?? "");
     const isChosen = request.envFile.length > 0 || env["COMPOSE_ENV_FILES"] !== undefined;
-    if (isChosen || folder === project) return { files, envFile: request.envFile };
+    if (isChosen || folder === project) return { files, laterFiles, envFile: request.envFile };
     // Compose then reads both, and that of the working folder wins.
     const envFile = [project, folder].map((place) => join(place, ".env")).filter(existsSync);
-    return { files, envFile };
+    return { files, laterFiles, envFile };
   }
   return null;
 }

@@ -34,8 +34,8 @@ export interface Sources {
   readonly files: readonly string[];
   /** Those that Compose merges, in that order: each follows the files that it includes. */
   readonly layers: readonly Layer[];
-  /** The names of their services. */
-  readonly services: readonly string[];
+  /** The names of their services that may have a profile. */
+  readonly optional: readonly string[];
   /** The paths of the project's and the services' env files, and of the secrets. Some may not exist. */
   readonly envFiles: readonly string[];
   readonly secretFiles: readonly string[];
@@ -88,14 +88,17 @@ export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   };
   for (const file of files) visit(file, project, true);
   const services = layers.flatMap(({ file }) =>
-    Object.keys(fieldsOf(fieldsOf(parsed(texts.get(file) ?? ""))["services"])),
+    Object.entries(fieldsOf(fieldsOf(parsed(texts.get(file) ?? ""))["services"])),
   );
+  const optional = services
+    .filter(([, service]) => ["profiles", "extends"].some((field) => field in fieldsOf(service)))
+    .map(([name]) => name);
   return {
     text: [...texts.values()].join("\n"),
     variables: [...envFiles].flatMap(variablesInFile),
     files: [...texts.keys()],
     layers,
-    services: [...new Set(services)],
+    optional: [...new Set(optional)],
     envFiles: [...new Set([...envFiles, ...found.flatMap((it) => it.envFiles)])],
     secretFiles: found.flatMap((it) => it.secretFiles),
     dockerfiles: found.flatMap((it) => it.dockerfiles),

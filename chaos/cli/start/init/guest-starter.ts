@@ -1,7 +1,6 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import type { Env } from "../../../../harness/docker/file/deployment.ts";
 import { refusedServicesOf } from "../../../../harness/docker/file/refusals.ts";
 import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { nodesOf } from "../../../../harness/docker/file/stack.ts";
@@ -74,9 +73,12 @@ export async function writeGuestStarter(
   };
   const sources = sourcesOf({ files: service.files, envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];
+  // An override that Git ignores usually holds passwords.
+  const overrides = service.files.slice(1);
+  const shared = sources.files.filter((path) => !overrides.includes(path));
   const needed = {
-    files: [...sources.files, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
-    privateFiles: [...sources.privateFiles, ...requests.flatMap(settingsBeside)],
+    files: [...shared, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
+    privateFiles: [...overrides, ...sources.privateFiles, ...requests.flatMap(settingsBeside)],
   };
   const parts = [
     ...(isOffered ? [orNote("request file", offerRequests)] : []),
@@ -90,7 +92,7 @@ export async function writeGuestStarter(
     notes: [
       ...parts.flatMap(({ notes }) => notes),
       ...(workload === undefined ? [NO_REQUESTS] : notesOnRun(service, unfit)),
-      ...notesOnProfiles(service, env),
+      ...notesOnProfiles(service),
     ],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };
@@ -109,14 +111,9 @@ function notesOnRun(guest: ComposeGuest, unfit: readonly string[]): readonly str
   }
 }
 
-function notesOnProfiles({ config, inactive }: ComposeGuest, env: Env): readonly string[] {
-  const hasProfiles = Object.values(config.services).some((service) => "profiles" in service);
+function notesOnProfiles({ inactive }: ComposeGuest): readonly string[] {
   const off = `These services are not tested, because their profiles are off: ${inactive.join(", ")}. COMPOSE_PROFILES in .env switches one on.`;
-  const inShell = "COMPOSE_PROFILES is set in your shell. Put it into .env, or the workflow's env.";
-  return [
-    ...(inactive.length === 0 ? [] : [off]),
-    ...(hasProfiles && env["COMPOSE_PROFILES"] ? [inShell] : []),
-  ];
+  return inactive.length === 0 ? [] : [off];
 }
 
 function addWorkflow(folder: string, flags: readonly string[], needed: Needed, level: Level): Part {

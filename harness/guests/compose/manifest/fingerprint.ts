@@ -5,7 +5,8 @@
  * Compose, so both read the files as written.
  */
 import { createHash } from "node:crypto";
-import { isMap, isNode, parseDocument } from "yaml";
+import { isMap, isNode, parseAllDocuments, parseDocument } from "yaml";
+import { fieldsOf } from "../../../docker/file/sources.ts";
 
 /** The settings that are copied, that select the image, or that `init` would refuse. */
 const COPIED =
@@ -101,11 +102,15 @@ function settingsOf(sources: Sources): ReadonlyMap<string, string> {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export function servicesIn(text: string): Readonly<Record<string, Fields | null>> {
-  const file = parseDocument(text, { merge: true }).toJS({ maxAliasCount: -1 }) as {
-    readonly services?: Readonly<Record<string, Fields | null>> | null;
-  } | null;
-  return file?.services ?? {};
+/** Of all documents of the file. A later one replaces single settings. */
+export function servicesIn(text: string): Readonly<Record<string, Fields>> {
+  const services: Record<string, Fields> = {};
+  for (const document of parseAllDocuments(text, { merge: true })) {
+    const file = fieldsOf(document.toJS({ maxAliasCount: -1 }));
+    for (const [name, fields] of Object.entries(fieldsOf(file["services"])))
+      services[name] = { ...services[name], ...fieldsOf(fields) };
+  }
+  return services;
 }
 
 export function fieldsIn(text: string, service: string): Fields {

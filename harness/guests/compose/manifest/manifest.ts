@@ -29,7 +29,7 @@ export interface Launch {
   readonly name: string;
   /** The member that hands over the image's files. Several may share an image. */
   readonly rootOf: string;
-  /** Null if it holds a secret, and so is handed over. */
+  /** Null if it is handed over, since it may hold a secret. */
   readonly entrypoint: readonly string[] | null;
   /** The image's, which applies if the service has none. */
   readonly command: readonly string[];

@@ -13,6 +13,7 @@ import {
   fingerprintOf,
   replacedIn,
   type Sources,
+  servicesIn,
   VALUE_PREFIX,
   valuesIn,
   variablesOf,
@@ -90,11 +91,7 @@ export function inheritedBy(member: Member, guest: LayeredGuest): object {
 
 /** `extends` starts a path at its file's folder, but an override's paths start at the project's. */
 function movedEnvFilesOf(member: Member, guest: LayeredGuest): object {
-  const entries = definingLayersOf(member, guest).flatMap((layer) =>
-    [fieldsIn(contentOf(layer.file), member.name)["env_file"] ?? []]
-      .flat()
-      .map((entry: unknown) => ({ ...layer, entry })),
-  );
+  const entries = definingLayersOf(member, guest).flatMap((it) => envFilesIn(it, member.name));
   if (entries.every(({ file, folder }) => dirname(file) === folder)) return {};
   const moved = entries.map(({ folder, entry }) => {
     const path = String(mapOf(entry)["path"] ?? entry);
@@ -104,6 +101,20 @@ function movedEnvFilesOf(member: Member, guest: LayeredGuest): object {
     };
   });
   return { env_file: replacing(moved) };
+}
+
+/** As written, after those of the service that it extends. Compose has refused a cycle. */
+function envFilesIn(
+  layer: Layer,
+  service: string,
+): readonly (Layer & { readonly entry: unknown })[] {
+  const { env_file: own = [], extends: base } = fieldsIn(contentOf(layer.file), service);
+  const entries = [own].flat().map((entry: unknown) => ({ ...layer, entry }));
+  if (base === undefined) return entries;
+  const { file: path, service: name = base } = mapOf(base);
+  const file = resolve(layer.folder, listOf(path)[0] ?? layer.file);
+  const origin = path === undefined ? layer : { file, folder: dirname(file) };
+  return [...envFilesIn(origin, String(name)), ...entries];
 }
 
 export function problemsOfFiles(guest: LayeredGuest): readonly Problem[] {
@@ -133,6 +144,9 @@ export function problemsOfHandOvers(guest: ComposeGuest, merged: Config): readon
       ...["command", "working_dir"].filter(
         (field) => !isDeepStrictEqual(settings[field] ?? null, handed?.[field] ?? null),
       ),
+      ...(["image", "platform"] as const).filter(
+        (field) => new Set([settings[field], handed?.[field]].filter(Boolean)).size > 1,
+      ),
     ];
     const text = `${name} would get another ${changed.join(", ")} in the cluster, since faultline.yml sees only the project's variables. Move those of an included file to the project's .env`;
     return changed.length === 0 ? [] : { text, remove: name };
@@ -147,15 +161,23 @@ function hasSecretEntrypoint(member: Member, guest: ComposeGuest): boolean {
   return hasSecret(listOf(member.settings.entrypoint), guest);
 }
 
-export function withoutSecrets(manifest: Manifest, guest: ComposeGuest): Manifest {
+/** Any command may hold a password, so none is copied that can be read from the files at each `up`. */
+export function withoutSecrets(manifest: Manifest, guest: LayeredGuest, values: Values): Manifest {
   const members = manifest.members.map((launch) => {
-    const has = (test: typeof hasSecretCheck): boolean =>
-      guest.members.some((member) => member.name === launch.name && test(member, guest));
-    const { health } = launch;
+    const sources = {
+      service: launch.name,
+      layers: guest.layers.map(({ file }) => contentOf(file)),
+      dockerfile: "",
+    };
+    const { health, entrypoint } = launch;
+    // `problemsOfChecks` refuses a known secret that cannot be read so. Nor may the draft hold it.
+    const isKeptOut = (written: readonly string[], words: unknown): boolean =>
+      written.length > 0 && (isDeepStrictEqual(written, words) || hasSecret(listOf(words), guest));
+    const hasCheck = isKeptOut(writtenCheckOf(sources, values), health?.command);
     return {
       ...launch,
-      ...(health && has(hasSecretCheck) && { health: { ...health, command: null } }),
-      ...(has(hasSecretEntrypoint) && { entrypoint: null }),
+      ...(health && hasCheck && { health: { ...health, command: null } }),
+      ...(isKeptOut(writtenEntrypointOf(sources, values), entrypoint) && { entrypoint: null }),
     };
   });
   return { ...manifest, members };
@@ -182,7 +204,8 @@ export function problemsOfChecks(guest: LayeredGuest, values: Values): readonly 
 
 /** @param command writes the file again */
 export function checkOf(guest: LayeredGuest, values: Values, command: string): object {
-  const { layers, members, listed, config, inactive } = guest;
+  const { layers, members, listed } = guest;
+  const services = layers.flatMap(({ file }) => Object.keys(servicesIn(contentOf(file))));
   const secrets = secretInputsOf(guest, valuesIn(values));
   const paths = [
     ...secrets.binds,
@@ -198,7 +221,7 @@ export function checkOf(guest: LayeredGuest, values: Values, command: string): o
   const expected: Expected = {
     layers: layers.length,
     members: Object.fromEntries(sources.map((it) => [it.service, fingerprintOf(it, values)])),
-    ...(listed.length === 0 && { services: [...Object.keys(config.services), ...inactive] }),
+    ...(listed.length === 0 && { services: [...new Set(services)] }),
   };
   return {
     command: literal([

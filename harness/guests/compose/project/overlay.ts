@@ -109,7 +109,7 @@ function textOf(request: Request, guest: LayeredGuest, values: Values): string {
   const { ports } = request;
   const { members } = guest;
   const settings = members.map((member) => ({ ...member.settings, ...inputsOf(member, guest) }));
-  const manifest = withoutSecrets(manifestOf(guest, ports), guest);
+  const manifest = withoutSecrets(manifestOf(guest, ports), guest, values);
   const cluster = clusterOf(guest, ports.outline, { ...placeAmong(settings, guest), manifest });
   const { controller, [SETUP]: setup } = cluster.services;
   const frontName = `switch-${request.site}`;

@@ -4,7 +4,7 @@
  */
 import { resolve } from "node:path";
 
-const NAME = /^(.*\.ya?ml)(?:#([^#/]*))?$/is;
+const NAME = /^(.*\.ya?ml(?:,[^#]*)?)(?:#([^#/]*))?$/is;
 
 export function isComposeGuest(guest: string): boolean {
   return NAME.test(guest);
@@ -24,7 +24,7 @@ export function joinGuest(file: string, listed: readonly string[]): string {
 }
 
 export function filesOfGuest(guest: string): readonly string[] {
-  return splitGuest(guest).file.split(/(?<=\.ya?ml),/i);
+  return splitGuest(guest).file.split(/(?<=\.ya?ml),|,(?=\.{0,2}\/)/i);
 }
 
 /** The same name, with absolute paths. */

@@ -117,7 +117,10 @@ await t.test("no secret is copied into faultline.yml", async (t) => {
     healthcheck: { test: ["CMD-SHELL", "ping 1234 $HOME"] },
   });
   t.match(JSON.stringify(plan(checked)), "1234");
-  t.notMatch(JSON.stringify(withoutSecrets(plan(checked), checked)), "1234");
+  t.notMatch(
+    JSON.stringify(withoutSecrets(plan(checked), checked, { VALUE_WORD: "1234" })),
+    "1234",
+  );
   t.same([...problemsOfFiles(checked), ...problemsOfChecks(checked, { VALUE_WORD: "1234" })], []);
   t.match(textOf(problemsOfChecks(checked, {})), /its health check.*its entrypoint/);
   t.match(textOf(problemsOfFiles({ ...guestOf({ web: {} }), layers })), "remote file");

@@ -66,6 +66,23 @@ await t.test("COMPOSE_FILE chooses the files, if it has the named one", options,
   }
 });
 
+await t.test("what the workflow would lack is named", options, async (t) => {
+  const cwd = project({
+    ".env":
+      "COMPOSE_FILE=own/compose.yml:own/compose.yml.local:own/faultline.yml:times.yml\nCOMPOSE_PROFILES=a",
+    "own/compose.yml": `services: { ${DB} }`,
+    "own/compose.yml.local": "services: { cache: { image: x, profiles: [a] } }",
+    "times.yml": "services: { controller: { environment: { A: a } } }",
+  });
+  for (const guest of ["./own/compose.yml", "./own/compose.yml,./own/compose.yml.local"]) {
+    const { out } = await inProject(cwd, `init --guest ${guest}`);
+    t.match(
+      out.replaceAll(/\s+/g, " "),
+      /cache, db will run.*follow faultline.yml: times.yml.*another stack.*there db from.*faultline.yml:times.yml/,
+    );
+  }
+});
+
 await t.test("only active services count, and an optional one may be off", options, async (t) => {
   const cwd = project({
     ".env": "COMPOSE_PROFILES=web",
@@ -77,6 +94,8 @@ await t.test("only active services count, and an optional one may be off", optio
   const { out, services } = await init(cwd, "--guest ./compose.yml --without seed");
   t.match(out, /app, db will run.*localhost:8080.*profiles are off: seed/);
   t.notOk(services["host-a"]?.depends_on["seed"]);
+  writeFileSync(join(cwd, ".env"), "");
+  t.match((await init(cwd, "--guest ./compose.yml#db,app")).out, "db, app will run");
 });
 
 await t.test(
@@ -90,11 +109,14 @@ services:
   db: { shm_size: 256mb }
   app: { ${APP}, environment: { A: a, B: b }, entrypoint: "/app/start --password '$WORD'" }
   worker: { image: shop, environment: { A: a }, command: work, ports: [81] }`,
-      "stores/compose.yml": `services: { ${DB} }`,
+      "stores/compose.yml": `services: { db: { extends: base }, base: { image: postgres:18, env_file: base.env } }
+---
+services: { late: { image: x } }`,
+      "stores/base.env": "POSTGRES_PASSWORD=Zq-main-7",
       "more/local.yml": `services:
   db: { environment: { API_TOKEN: Zq-local-7 }, env_file: db.env }
   app: { environment: { A: !reset null } }
-  worker: { environment: !override { C: c } }`,
+  worker: { environment: !override { C: c }, healthcheck: { test: [CMD, ping, -a, Zq-plain] } }`,
       "db.env": "KEY=Zq-file-7",
     });
     const { services, generated } = await init(cwd, "--guest ./compose.yml,./more/local.yml");
@@ -119,6 +141,9 @@ await t.test("a variable that only an included file sees is named", options, asy
   await t.rejects(init(cwd), /db would get another KEY/);
   appendFileSync(join(cwd, ".env"), "OWN=Zq-inner-7");
   await t.resolves(init(cwd));
+  writeFileSync(join(cwd, "db/compose.yml"), "services: { db: { image: postgres:18$TAG } }");
+  appendFileSync(join(cwd, "db/.env"), "\nTAG=.1");
+  await t.rejects(init(cwd), /db would get another image/);
 });
 
 await t.test("a short password is hidden, except in a path of the file", options, async (t) => {
