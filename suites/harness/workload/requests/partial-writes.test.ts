@@ -73,7 +73,7 @@ await t.test("an upload that is served in part is half done", async (t) => {
       if (method !== "GET") return [201];
       const file = files.get(id) ?? [404];
       if (what === "file") return file;
-      return PHOTO.equals(Buffer.from((file[1] as Buffer) ?? "")) ? [200, id] : [404];
+      return PHOTO.equals(Buffer.from((file[1] ?? "") as string)) ? [200, id] : [404];
     });
     const load = await proved(t, shop, text);
     await load.write(1);
