@@ -165,9 +165,14 @@ function filesOfService(service: unknown): readonly unknown[] {
   ];
 }
 
+/** Compose also takes a carriage return alone for the end of a line. */
+export function withLineFeeds(text: string): string {
+  return text.replaceAll(/\r(?!\n)/g, "\n");
+}
+
 export function parsed(text: string): unknown {
   try {
-    return parseDocument(text, { merge: true }).toJS({ maxAliasCount: -1 });
+    return parseDocument(withLineFeeds(text), { merge: true }).toJS({ maxAliasCount: -1 });
   } catch {
     // Compose reports the mistake.
     return null;

@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import { isMap, isNode, parseAllDocuments, parseDocument } from "yaml";
-import { fieldsOf } from "../../../docker/file/sources.ts";
+import { fieldsOf, withLineFeeds } from "../../../docker/file/sources.ts";
 
 /** The settings that are copied, that select the image, or that `init` would refuse. */
 const COPIED =
@@ -105,7 +105,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Of all documents of the file. A later one replaces single settings. */
 export function servicesIn(text: string): Readonly<Record<string, Fields>> {
   const services: Record<string, Fields> = {};
-  for (const document of parseAllDocuments(text, { merge: true })) {
+  for (const document of parseAllDocuments(withLineFeeds(text), { merge: true })) {
     const file = fieldsOf(document.toJS({ maxAliasCount: -1 }));
     for (const [name, fields] of Object.entries(fieldsOf(file["services"])))
       services[name] = { ...services[name], ...fieldsOf(fields) };
@@ -124,7 +124,8 @@ export function replacedIn(text: string, service: string): readonly (readonly st
     if (!isMap(node)) return [];
     return node.items.flatMap(({ key, value }) => walk(value, [...path, String(key)]));
   };
-  return walk(parseDocument(text).getIn(["services", service], true), []);
+  const document = parseDocument(withLineFeeds(text));
+  return walk(document.getIn(["services", service], true), []);
 }
 
 /** What the one-off container is given. */

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import {
   changedSettings,
+  fieldsIn,
   fingerprintOf,
 } from "../../../../harness/guests/compose/manifest/fingerprint.ts";
 import { manifestOf, problemsOfMembers } from "../../../../harness/guests/compose/plan/launch.ts";
@@ -157,6 +158,7 @@ await t.test("only a change of a copied setting outdates the generated file", as
       { VALUE_TAG: tag },
     );
   t.same(changedSettings(print(""), print("command: other, environment: [A=1]")), []);
+  t.same(fieldsIn("services:\r  db:\r    user: a\r", "db"), { user: "a" }, "old line ends");
   t.same(changedSettings(print("user: a"), print("ports: [1]", "18")), ["image", "user", "ports"]);
 });
 
