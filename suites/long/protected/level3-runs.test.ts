@@ -37,7 +37,7 @@ function projectOf(t: Test, others: Record<string, object>): string {
 
 const WORK = ": >/data/lock; : >/run/working; exec sleep inf";
 const WORKERS = {
-  exits: { command: shell(`[ ! -e /data/lock ] || exit 1; ${WORK}`) },
+  exits: { command: shell(`[ ! -e /data/lock ] || exit 1; ${WORK}`), tmpfs: ["/run"] },
   waits: {
     command: shell(`[ ! -e /data/lock ] || sleep inf; ${WORK}`),
     tmpfs: ["/run"],
