@@ -94,7 +94,7 @@ export class MemberWatch {
 
 /** Releases up to 0.10.0, which reported no `hasCheck`, did not wait after a restart. */
 function isFailing(member: Member, at: Micros): boolean {
-  // A worker may end itself after some jobs, to be started anew.
+  // A worker may exit after some jobs, and rely on its restart policy.
   const isRecycled = member.exits === 1 && member.status === 0;
   if (isRecycled && (member.state === "restarting" || isRunning(member))) return false;
   const hasRestarted = member.exits > 0 && member.hasCheck !== undefined;

@@ -17,7 +17,7 @@ const END_US = 40_000_000;
 /** Returns when the reply to a request arrives, given how many others are open. */
 type Model = (now: number, open: number) => number;
 
-/** One processor, which stands still for 3 s. A request beside another needs a new connection. */
+/** One processor, which stalls for 3 s. A request beside another needs a new connection. */
 function pooled(): Model {
   let freeAt = 0;
   return (now, open) => {
