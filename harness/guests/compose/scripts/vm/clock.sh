@@ -4,7 +4,7 @@
 # Only adjtimex can add to the wall clock, and BusyBox does not offer that. Setting the clock could
 # move it backwards, since any time may pass between reading and setting it.
 # shellcheck disable=SC2016
-exec /perl/ld-linux-x86-64.so.2 --library-path /perl /perl/perl -e '
+PERL5LIB=/perl exec /perl/ld-linux-x86-64.so.2 --library-path /perl /perl/perl -e 'use strict;
   my ($gettimeofday, $adjtimex, $adj_setoffset) = (96, 159, 0x100);
   sub now_ms {
     syscall $gettimeofday, my $time = "\0" x 16, 0;

@@ -47,4 +47,5 @@ mkdir -p $system/perl
 mount -t tmpfs tmpfs $system/perl
 # shellcheck disable=SC2046
 cp /usr/bin/perl $(LD_TRACE_LOADED_OBJECTS=1 /usr/bin/perl | busybox grep -o '/[^ ]*') $system/perl
+cp /usr/lib/*/perl-base/strict.pm $system/perl
 build $system $shared/system
