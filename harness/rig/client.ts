@@ -97,6 +97,8 @@ export interface ProbeStatus {
   readonly failures: number;
   /** Those failures that a rate limit caused. */
   readonly rateLimited: number;
+  /** Those failures that were timeouts. */
+  readonly timedOut: number;
   readonly isSteady: boolean;
   /** The first reply since the latest failures. Null while they are still recent. */
   readonly servedSince: Micros | null;

@@ -81,7 +81,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const open = options.openMax === undefined ? null : new OpenWrites(clock, options.openMax);
   const { live, hasOpened, send, close } = openSender(options, open);
   let replies = 0;
-  let rateLimited = 0;
+  const causes = { rateLimited: 0, timedOut: 0 };
   const burst = new BurstPacer(clock, options.burst);
   // Its writes are no probes: they would distort the availability and the latencies.
   const crowd = crowdTimeoutUs
@@ -96,7 +96,8 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     send(isAdmitted ? "probe" : "held back", (ending) => {
       const now = clock.now();
       if (ending.kind === "ok") replies += 1;
-      if (isRateLimited(ending)) rateLimited += 1;
+      if (isRateLimited(ending)) causes.rateLimited += 1;
+      if (ending.kind !== "ok" && ending.error === "TIMEOUT") causes.timedOut += 1;
       measure(isServed(ending), now);
       if (isAdmitted) backlog?.ended(ending, sentAt, now);
       if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
@@ -110,7 +111,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     replies: () => replies,
     status: () => ({
       ...unlessBehind(meter.status(clock.now()), open),
-      rateLimited,
+      ...causes,
       backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
       ...(crowd && { crowd: crowd.state() }),
     }),

@@ -99,7 +99,7 @@ export class SteadinessMeter {
     if (this.#outages !== null) this.#outages = 0;
   }
 
-  status(now: Micros): Omit<ProbeStatus, "backlogUs" | "rateLimited"> {
+  status(now: Micros): Omit<ProbeStatus, "backlogUs" | "rateLimited" | "timedOut"> {
     const latencies = this.#window.filter(({ isServed }) => isServed).map(latencyOf);
     return {
       periodUs: this.periodUs,
@@ -185,6 +185,7 @@ export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
     replies: Math.min(one.replies, other.replies),
     failures: Math.max(one.failures, other.failures),
     rateLimited: Math.max(one.rateLimited, other.rateLimited),
+    timedOut: Math.max(one.timedOut, other.timedOut),
     isSteady: one.isSteady && other.isSteady,
     servedSince: later(one.servedSince, other.servedSince),
     settledTo: Math.min(one.settledTo, other.settledTo),

@@ -130,9 +130,14 @@ async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
 
 async function noBaseline(run: BaselineRun, health: Health, withinMs: number): Promise<Error> {
   const errors = (await run.workload.commonestErrors?.()) ?? "";
-  const found = errors === "" ? "the probe was not served steadily" : errors;
-  const isOverloaded = health === "partial" || (run.workload.probeStatus?.()?.backlogUs ?? 0) > 0;
-  const advice = isOverloaded ? ". If the load is too high, lower --rate" : "";
+  const { backlogUs = 0, timedOut = 0 } = run.workload.probeStatus?.() ?? {};
+  const unsteady = timedOut > 0 ? `${timedOut} × timeout` : "the probe was not served steadily";
+  const found = errors === "" ? unsteady : errors;
+  const isOverloaded = health === "partial" || backlogUs > 0;
+  const advice = [
+    isOverloaded ? ". If the load is too high, lower --rate" : "",
+    timedOut > 0 ? ". If each request is slow, raise --client-timeout" : "",
+  ].join("");
   const waited = ` (waited ${withinMs / 1_000} s)`;
   const orRate = run.load.choosesRate === true ? "" : ", or lower --rate";
   const next = health === "limited" ? `. ${RATE_LIMIT_ADVICE}${orRate}` : `${waited}${advice}`;

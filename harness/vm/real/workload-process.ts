@@ -42,6 +42,7 @@ const probeStatus = v.object({
   fastestUs: v.nullable(v.number()),
   backlogUs: v.number(),
   rateLimited: v.number(),
+  timedOut: v.number(),
   crowd: v.optional(v.picklist(["off", "changing", "full"])),
 });
 const LineSchema = v.union([

@@ -191,6 +191,9 @@ await t.test("no fault is injected without a healthy baseline", async (t) => {
   await t.rejects(runModel({ ...SLOW, warmUpMs: Infinity }), refusal, "it never warms up");
   await t.rejects(runModel({ ...SLOW, rate: 50 }), { message: /lower --rate/ }, "overloaded");
   await t.rejects(runModel({ ...SLOW, rate: 13 }), { message: /lower --rate/ }, "its queue grows");
+  const timeouts = /\d+ × timeout .*raise --client-timeout$/;
+  await t.rejects(runModel({ ...SLOW, latencyMs: 60_000, rate: 1 }), { message: timeouts });
+  await t.rejects(runModel({ ...SLOW, warmUpMs: Infinity }), { message: /\(waited \d+ s\)$/ });
 });
 
 await t.test(
