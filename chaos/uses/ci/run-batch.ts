@@ -12,6 +12,7 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
+import type { OnProgress } from "../../run/session.ts";
 import { drain, type Jobs, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
 import { processorOf } from "./summary-file.ts";
@@ -22,6 +23,8 @@ export interface BatchOptions {
   readonly jobs?: number | undefined;
   /** The CPUs of each cluster of child processes that runs beside others. Default: one at a time. */
   readonly clusters?: readonly (readonly number[])[];
+  /** Gets the lines that explain a delay, from real runs that go one at a time. */
+  readonly onLongWait?: ((line: string) => void) | undefined;
   /** Gets no `outcome` for a run on another machine. */
   readonly onResult: (run: RunEntry, done: number, outcome?: RunOutcome) => void;
 }
@@ -29,14 +32,14 @@ export interface BatchOptions {
 /** After Ctrl-C no task starts, and the result holds the runs that finished or failed. */
 export async function runBatch(
   tasks: readonly Task[],
-  { jobs = defaultJobs(), clusters = [], onResult }: BatchOptions,
+  { jobs = defaultJobs(), clusters = [], onLongWait, onResult }: BatchOptions,
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];
   const runOn = (list: readonly Task[], pools: readonly Jobs[]): Promise<void> => {
     const queue = list.values();
     const take = (): Task | undefined => queue.next().value;
-    return runTasks(take, pools, place, ({ scenario, seed }, outcome, began) => {
+    return runTasks(take, pools, { ...place, onLongWait }, ({ scenario, seed }, outcome, began) => {
       const run = entryOf(scenario.title, scenario.planFor(seed), outcome, began);
       onResult(run, runs.push(run), outcome);
     });
@@ -60,14 +63,15 @@ export async function runBatch(
 export async function runTasks(
   take: () => Task | undefined,
   pools: readonly Jobs[],
-  { signal }: Place,
+  { signal, onLongWait }: Place & Pick<BatchOptions, "onLongWait">,
   onOutcome: (task: Task, outcome: RunOutcome, began: number) => void,
 ): Promise<void> {
   const runners = pools
     .flatMap((pool) => pool.runners)
     .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
+  const here = (task: Task): Promise<RunOutcome> => runHere(task, onLongWait);
   try {
-    await drain(runners.length === 0 ? [runHere] : runners, async (runner) => {
+    await drain(runners.length === 0 ? [here] : runners, async (runner) => {
       const task = signal.aborted ? undefined : take();
       if (task === undefined) return false;
       const began = performance.now();
@@ -134,8 +138,19 @@ export function inRunOrder(runs: readonly RunEntry[]): readonly RunEntry[] {
   });
 }
 
-async function runHere({ scenario, seed }: Task): Promise<RunOutcome> {
-  const outcome = await scenario.run(scenario.planFor(seed), () => undefined);
+/** Shows only the progress lines that explain a delay. */
+export function longWaitsOf(name: string, progress: BatchOptions["onLongWait"]): OnProgress {
+  return (line, isLongWait = false) => {
+    if (isLongWait) progress?.(`${name}: ${line}`);
+  };
+}
+
+async function runHere(
+  { scenario, seed }: Task,
+  progress: BatchOptions["onLongWait"],
+): Promise<RunOutcome> {
+  const shown = isSimulated(scenario.bed) ? undefined : progress;
+  const outcome = await scenario.run(scenario.planFor(seed), longWaitsOf(scenario.name, shown));
   // A simulated run never yields to the event loop, which has to deliver Ctrl-C.
   await setImmediate();
   return outcome;

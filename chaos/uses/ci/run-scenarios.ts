@@ -123,8 +123,8 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const isShared = request.isTable && !request.isSingle && runElsewhere === undefined;
   const { named } = request;
   const table = isShared ? await runTable(tasks, { ...context, onResult, named, jobs }) : null;
-  const all =
-    table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context));
+  const batch = { jobs, clusters, onResult, onLongWait: context.progress };
+  const all = table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, batch, context));
   // A queue's workers find out only in the run that a fault does not apply to a Compose service.
   const skipOf = ({ verdict }: RunEntry): Skip | null =>
     request.isTable && !request.isSingle ? skipOfError(verdict.broken) : null;

@@ -9,9 +9,8 @@ import { HarnessError } from "../../../../harness/support/errors.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import type { CellPlan } from "../../../plan/cells.ts";
 import { withChosenRate } from "../../../plan/rate.ts";
-import type { OnProgress } from "../../../run/session.ts";
 import type { Task } from "../plan-batch.ts";
-import { entryOf } from "../run-batch.ts";
+import { entryOf, longWaitsOf } from "../run-batch.ts";
 import { KnownServices } from "../skipped-cells.ts";
 import { type Attempt, isClean } from "./repeats.ts";
 
@@ -35,13 +34,6 @@ export class TableFacts {
     this.rate = rate;
     this.progress(`load: ${counted(rate, "request")} a second (--rate sets another)`);
   }
-}
-
-/** Shows only the progress lines that explain a delay. */
-export function longWaitsOf(name: string, progress: (line: string) => void): OnProgress {
-  return (line, isLongWait = false) => {
-    if (isLongWait) progress(`${name}: ${line}`);
-  };
 }
 
 export class SharedStack {

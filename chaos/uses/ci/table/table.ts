@@ -11,6 +11,7 @@ import { plainText } from "../../../../reports/support/escape.ts";
 import { describeRun } from "../../../../reports/text/results.ts";
 import { withChosenRate } from "../../../plan/rate.ts";
 import type { Task } from "../plan-batch.ts";
+import { longWaitsOf } from "../run-batch.ts";
 import { skipOfError } from "../skipped-cells.ts";
 import type { Place } from "../types.ts";
 import {
@@ -23,7 +24,7 @@ import {
   resultOfCell,
   unexplained,
 } from "./repeats.ts";
-import { type CellTask, longWaitsOf, type SharedStack, TableFacts } from "./shared-stack.ts";
+import { type CellTask, type SharedStack, TableFacts } from "./shared-stack.ts";
 
 export interface TableContext extends Place {
   readonly onResult: (run: RunEntry, done: number) => void;
