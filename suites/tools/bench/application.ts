@@ -18,6 +18,8 @@ const PLAIN = { width: 100, colour: false, isTty: false };
 type Run = VerdictDocument & { readonly seconds: number };
 
 const downtime = ({ recovery }: Run): number => recovery[0]?.measuredMs ?? Number.NaN;
+/** At Level 2 there is no emulator. */
+const pairsOwn = (run: Run): number => run.recovery[0]?.pairMs ?? downtime(run);
 const latency = ({ recovery }: Run): number =>
   recovery[0]?.writeLatencyMs?.before.p50 ?? Number.NaN;
 const duration = ({ seconds }: Run): number => seconds;
@@ -99,7 +101,6 @@ export async function miniflux(bench: Bench): Promise<readonly Row[]> {
     checkpointed.push(await timed(bench, `run level3/kill-active --seed ${seed} ${inputs}`));
     database.push(await timed(bench, `run level3/kill-active --seed ${seed} ${inputs}#db`));
   }
-  const pairMs = median(checkpointed.map(({ recovery }) => recovery[0]?.pairMs ?? Number.NaN));
   const failed = [...mirrored, ...checkpointed, ...database].filter(
     ({ verdict }) => verdict !== "pass",
   );
@@ -107,14 +108,13 @@ export async function miniflux(bench: Bench): Promise<readonly Row[]> {
     median(runs.map(duration)).toFixed(0),
   );
   return [
-    ...figuresOf("Level 2", mirrored),
-    ...figuresOf("Level 3", checkpointed),
+    ...figuresOf("Level 2, whole stack", mirrored),
+    ...figuresOf("Level 3, whole stack", checkpointed),
     ...figuresOf("Level 3, only `#db`", database),
-    fact("Level 3: the pair's own downtime, ms", pairMs.toFixed(0)),
     fact("Time of a run at Level 2, at Level 3, and as `#db`, s", seconds.join(", ")),
     atMost("Runs that did not pass", failed.length, 0),
     atMost("Time of a run at Level 3 over Level 2", ratio(checkpointed, mirrored, duration), 2.5),
-    atMost("The pair's own downtime over Level 2's", pairMs / median(mirrored.map(downtime)), 0.5),
+    atMost("The pair's own downtime over Level 2's", ratio(checkpointed, mirrored, pairsOwn), 0.5),
   ];
 }
 
@@ -164,7 +164,8 @@ async function level3Rows(
 function figuresOf(name: string, runs: readonly Run[]): readonly Row[] {
   const failedRequests = ({ operations }: Run): number => operations.fail + operations.info;
   const figures = [
-    ["downtime, ms", downtime, 0],
+    ["the pair's own downtime, ms", pairsOwn, 0],
+    ["downtime with the emulator, ms", downtime, 0],
     ["failed requests", failedRequests, 0],
     ["write p50, ms", latency, 1],
   ] as const;
