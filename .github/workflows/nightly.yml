@@ -28,6 +28,7 @@ jobs:
           - images
           - incidents
           - limits
+          - machine
           - protected
           - random
           - scenarios
