@@ -4,7 +4,7 @@
  * delete what they have read back in the fault-free (`calm`) period between two kills, so the
  * guest's keys are bounded.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import { isServed } from "../../../chaos/run/timeline/converge.ts";
@@ -38,6 +38,7 @@ const DEAD_US = 1_200_000;
  * with. Unit: microseconds.
  */
 const CALM_US = 1_500_000;
+const SECTORS_PER_MIB = 2_048;
 const FINISH_WITHIN_US = 30_000_000;
 /** Above it interruptions tell of the machine. */
 const BUSY_MAX = 0.6;
@@ -65,6 +66,8 @@ interface Driven {
   readonly kills: readonly Kill[];
   /** Of every host that lived, right before each kill. Unit: MiB. */
   readonly residentMib: readonly number[];
+  /** What those hosts' disks held then. A host keeps each written block in memory. Unit: MiB. */
+  readonly writtenMib: readonly number[];
   readonly whole: number;
   /** Of the whole machine's processors, from the first kill to the last return. 0 to 1. */
   readonly busy: number;
@@ -102,7 +105,7 @@ async function killInSeries(bench: Bench, series: Series): Promise<readonly Row[
     await rig.until(rig.now() + spec.warmUpMs * 1_000);
     await workload.phase("calm");
     await rig.until(rig.now() + spec.calmMs * 1_000);
-    const driven = await killInTurn(rig, workload, { count, say: bench.say });
+    const driven = await killInTurn(rig, workload, { count, runDir, say: bench.say });
     await workload.finish(rig.now() + FINISH_WITHIN_US);
     await rig.quiesce();
     const divergence = auditOf(rig, driven.stoppedBy === null);
@@ -119,10 +122,11 @@ async function killInSeries(bench: Bench, series: Series): Promise<readonly Row[
 async function killInTurn(
   rig: PairRig,
   workload: Workload,
-  { count, say }: { readonly count: number; readonly say: (line: string) => void },
+  { count, runDir, say }: Pick<Bench, "say"> & { readonly count: number; readonly runDir: string },
 ): Promise<Driven> {
   const done: Kill[] = [];
   const resident: number[] = [];
+  const written: number[] = [];
   let stoppedBy: string | null = null;
   const before = processorTime();
   for (let number = 1; number <= count; number += 1) {
@@ -130,7 +134,9 @@ async function killInTurn(
     const host = rig.resolve(role);
     for (const name of rig.topology.hosts) {
       const mib = residentMib(pidOf(name, rig.events()));
-      if (mib !== null) resident.push(mib);
+      if (mib === null) continue;
+      resident.push(mib);
+      written.push(statSync(join(runDir, "disks", `${name}.disk`)).blocks / SECTORS_PER_MIB);
     }
     try {
       await killAndReturn(rig, workload, { host, number });
@@ -144,7 +150,8 @@ async function killInTurn(
   const after = processorTime();
   const busy = (after.busy - before.busy) / (after.all - before.all);
   const whole = done.length;
-  return { kills: done, residentMib: resident, whole, busy, stoppedBy, convergedAt: rig.now() };
+  const samples = { residentMib: resident, writtenMib: written };
+  return { kills: done, ...samples, whole, busy, stoppedBy, convergedAt: rig.now() };
 }
 
 /** Unit: milliseconds since the machine's start, over all its processors. */
@@ -287,5 +294,10 @@ function rowsOf(evidence: Evidence): readonly Row[] {
       isMet: driven.busy < BUSY_MAX,
     }),
     memoryRow("… host RSS before each kill", driven.residentMib, "sample"),
+    memoryRow(
+      "… the same without the guest's written blocks",
+      driven.residentMib.map((mib, index) => mib - (driven.writtenMib[index] ?? 0)),
+      "sample",
+    ),
   ];
 }
