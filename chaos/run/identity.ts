@@ -5,9 +5,9 @@
 
 import { createHash } from "node:crypto";
 import * as v from "valibot";
+import { acceleratorIn } from "../../harness/check/native/accelerator.ts";
 import { usesRealSites } from "../../harness/record/beds.ts";
 import { cellOf } from "../../harness/record/cells.ts";
-import { eventsNamed } from "../../harness/record/events.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
@@ -51,7 +51,7 @@ export function conditionsOf(
     system,
     guest,
     // The machine decides this, and an emulated VM boots many times slower.
-    accelerator: eventsNamed(events, "guest").find(({ mount }) => mount === "kvm")?.mount,
+    accelerator: acceleratorIn(events) === "kvm" ? "kvm" : undefined,
     workload: workload.name,
     steps: stepsDigest && `#${stepsDigest}`,
     failovers: plan.failovers,

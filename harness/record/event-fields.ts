@@ -118,7 +118,7 @@ interface HarnessEvents {
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
-  /** A native guest. An image has the `mount` `kvm`, or `tcg` if it is emulated. */
+  /** A native guest. An image has the `mount` `kvm`, or `tcg` if it is emulated. For a checkpointed VM, `guest-accelerator` overrides that. */
   guest: {
     name: string;
     version: string | null;
@@ -128,6 +128,8 @@ interface HarnessEvents {
   };
   /** The services around a protected one, and their site. That is null if they were not started. */
   application: { services: readonly string[]; site: "a" | "b" | null };
+  /** At each boot of a checkpointed VM. Null: it must use KVM, and cannot. */
+  "guest-accelerator": { accelerator: "kvm" | "tcg" | null; proofFailure?: string };
   /** A checkpointed VM has called this name or address outside itself, and was refused. */
   "guest-outgoing": { target: string };
   "guest-load": { isBusy: boolean; busyShare?: number };

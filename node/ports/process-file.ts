@@ -87,7 +87,13 @@ const isolation = v.object({
 /** A compose guest's TCP ports after the first. */
 const otherPorts = v.optional(v.array(endpoint.entries.port));
 
+/** QEMU's flags for each accelerator that the VM may use: KVM, and the emulator. */
+const accelerators = v.object({ kvm: v.optional(words), tcg: v.optional(words) });
+
 const checkpoints = v.object({
+  accelerators,
+  /** Replaces `command` in the proof of KVM, if that would not boot from the disk. */
+  proofCommand: v.optional(words),
   memoryBytes: positive,
   guestPort: endpoint.entries.port,
   otherPorts,
@@ -101,7 +107,7 @@ const native = v.object({
   imageBytes: v.optional(positive),
   /**
    * Set for a VM that is replicated by checkpoints (node/qemu). `command` then leaves out its
-   * network backend, and nothing listens on `listen`.
+   * accelerator and its network backend, and nothing listens on `listen`.
    */
   checkpoints: v.optional(checkpoints),
   /** Runs once on a new volume. For a compose guest, it runs before each boot of a VM. */
@@ -333,6 +339,8 @@ type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
 
 export type Endpoint = Output<typeof endpoint>;
 export type NativeFile = Output<typeof native>;
+export type Accelerators = Output<typeof accelerators>;
+export type Accelerator = keyof Accelerators;
 export type CheckpointedFile = NativeFile & {
   readonly imageBytes: number;
   readonly checkpoints: Output<typeof checkpoints>;

@@ -3,7 +3,8 @@
 import type { Shutdown } from "../block/qemu-monitor.ts";
 import type { EmulatorBoot, Emulators } from "../checkpoint/checkpoint-client.ts";
 import type { Report } from "../native/supervisor.ts";
-import type { CheckpointedFile } from "../ports/process-file.ts";
+import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
+import { type Choice, chooseAccelerator } from "./accelerator.ts";
 import { QemuProcess } from "./qemu-process.ts";
 import { Runner } from "./runner.ts";
 import { pagesFor } from "./saved-state.ts";
@@ -13,7 +14,9 @@ export class QemuEmulators implements Emulators {
   readonly #file: CheckpointedFile;
   readonly #report: Report;
   #spare: QemuProcess | null = null;
+  #isSpareWanted = false;
   #runner: Runner | null = null;
+  #choice: Promise<Choice> | undefined;
 
   constructor(file: CheckpointedFile, report: Report) {
     this.pages = pagesFor(file.checkpoints.memoryBytes);
@@ -22,8 +25,13 @@ export class QemuEmulators implements Emulators {
   }
 
   start(boot: EmulatorBoot): Runner {
-    const takeSpare = (): QemuProcess => this.#takeSpare();
-    this.#runner = new Runner({ ...boot, file: this.#file, report: this.#report, takeSpare });
+    this.#runner = new Runner({
+      ...boot,
+      file: this.#file,
+      report: this.#report,
+      choose: () => this.#choose(),
+      takeSpare: (accelerator) => this.#takeSpare(accelerator),
+    });
     return this.#runner;
   }
 
@@ -37,25 +45,36 @@ export class QemuEmulators implements Emulators {
   }
 
   get needsSpare(): boolean {
-    return this.#spare === null;
+    return !this.#isSpareWanted;
   }
 
   keepSpare(): void {
-    this.#spare ??= new QemuProcess(this.#file, true);
+    this.#isSpareWanted = true;
+    void this.#choose().then(({ accelerator }) => {
+      if (this.#isSpareWanted && accelerator !== null)
+        this.#spare ??= new QemuProcess(this.#file, accelerator, true);
+    });
   }
 
   dropSpare(): void {
     // It would keep its replica's memory.
     this.#runner = null;
+    this.#isSpareWanted = false;
     this.#spare?.kill();
     this.#spare = null;
   }
 
-  #takeSpare(): QemuProcess {
+  #choose(): Promise<Choice> {
+    this.#choice ??= chooseAccelerator(this.#file);
+    return this.#choice;
+  }
+
+  #takeSpare(accelerator: Accelerator): QemuProcess {
     const spare = this.#spare;
     this.#spare = null;
-    if (spare?.isUnused === true) return spare;
+    this.#isSpareWanted = false;
+    if (spare?.isUnused === true && spare.accelerator === accelerator) return spare;
     spare?.kill();
-    return new QemuProcess(this.#file, true);
+    return new QemuProcess(this.#file, accelerator, true);
   }
 }

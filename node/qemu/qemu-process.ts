@@ -12,7 +12,7 @@ import { Monitor } from "../block/qemu-monitor.ts";
 import type { WorkingMemory } from "../checkpoint/working-memory.ts";
 import { invariant } from "../core/invariant.ts";
 import type { Exit } from "../native/supervisor.ts";
-import type { CheckpointedFile } from "../ports/process-file.ts";
+import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
 import { checkpointCommand, DEVICES_FILE, FD } from "./command.ts";
 import { type MemoryFile, serveMemoryFile } from "./memory-file.ts";
 import { readRecords } from "./records.ts";
@@ -31,6 +31,7 @@ export interface QemuOwner {
 }
 
 export class QemuProcess {
+  readonly accelerator: Accelerator;
   readonly monitor: Monitor;
   owner: QemuOwner | null = null;
   /** It has not ended, and has cached no memory, which would be stale at a takeover. */
@@ -40,9 +41,12 @@ export class QemuProcess {
   readonly #child: ChildProcess;
   #onDevices: ((state: Buffer) => void) | undefined;
 
-  constructor(file: CheckpointedFile, isResumed: boolean) {
+  constructor(file: CheckpointedFile, accelerator: Accelerator, isResumed: boolean) {
+    const flags = file.checkpoints.accelerators[accelerator];
+    invariant(flags !== undefined, "both hosts allow the same accelerators");
+    this.accelerator = accelerator;
     const [program, ...words] = checkpointCommand(
-      file.command,
+      [...file.command, ...flags],
       file.checkpoints.memoryBytes,
       isResumed,
       file.isContainer,

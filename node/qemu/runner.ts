@@ -18,7 +18,8 @@ import { invariant } from "../core/invariant.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import { type Exit, type Report, Supervisor } from "../native/supervisor.ts";
 import type { StoredVolume } from "../native/volume.ts";
-import type { CheckpointedFile } from "../ports/process-file.ts";
+import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
+import { type Choice, requireChosen } from "./accelerator.ts";
 import { ComposeBoot } from "./compose-boot.ts";
 import { GuestClock } from "./guest-clock.ts";
 import { installImage } from "./install.ts";
@@ -43,8 +44,9 @@ export interface RunnerOptions {
   readonly replica: Replica;
   readonly shape: VolumeShape;
   readonly stored: StoredVolume;
+  readonly choose: () => Promise<Choice>;
   /** A QEMU that waits for a device state. */
-  readonly takeSpare: () => QemuProcess;
+  readonly takeSpare: (accelerator: Accelerator) => QemuProcess;
   readonly offer: (checkpoint: Checkpoint) => void;
   readonly fail: (why: string) => void;
   readonly report: Report;
@@ -158,8 +160,8 @@ export class Runner implements Emulator {
     );
   }
 
-  async #takeOver({ devices }: SavedState): Promise<void> {
-    const qemu = this.#own(this.#options.takeSpare());
+  async #takeOver({ devices, accelerator }: SavedState): Promise<void> {
+    const qemu = this.#own(this.#options.takeSpare(accelerator));
     this.#supervisor.enter("serving");
     await this.#watched(qemu.prepare(devices));
     this.#correctClock(qemu);
@@ -170,19 +172,22 @@ export class Runner implements Emulator {
 
   /** The supervisor's deadline stands in for the watchdog: QEMU may load from a cold disk. */
   async #boot(): Promise<void> {
-    const { file } = this.#options;
+    const { file, choose, report } = this.#options;
+    const choice = choose();
     let isInstalled = false;
     const install = async (): Promise<void> => {
       const { volume } = this.#disk;
       await (this.#compose?.setUp(volume) ?? installImage(file, volume, this.#supervisor));
+      await choice;
       isInstalled = true;
       this.#wake();
     };
     this.#spawn(install());
     await this.#logDiskUntil(() => isInstalled);
+    const accelerator = requireChosen(await choice, report);
     this.#memory.beginBoot();
     this.#supervisor.enter("booting");
-    const qemu = this.#own(new QemuProcess(file, false));
+    const qemu = this.#own(new QemuProcess(file, accelerator, false));
     await qemu.prepare(null);
     await this.#resume(qemu);
     await this.#logDiskUntil(() => this.#probe === null);
@@ -215,7 +220,7 @@ export class Runner implements Emulator {
 
   /** The first pause after a boot carries all its memory, and no client waits for it. */
   async #cycle(qemu: QemuProcess, hasBooted: boolean): Promise<void> {
-    const { monitor } = qemu;
+    const { monitor, accelerator } = qemu;
     const { memoryBytes } = this.#options.file.checkpoints;
     let last: Omit<CheckpointCost, "bytes"> | null = null;
     for (let isFirst = hasBooted; ; isFirst = false) {
@@ -228,8 +233,9 @@ export class Runner implements Emulator {
         this.#cut("starting", this.#memory.cutBoot());
         await this.#until(() => this.#isApplied);
       }
-      const clockMs = this.#clock.stopAfter(monitor.resumedAt, monitor.stoppedAt);
-      saveState(this.#memory, memoryBytes, { devices, tcp: this.#link.tcp.save(), clockMs });
+      const clockMs = this.#clock.stopAfter(monitor.resumedAt, monitor.stoppedAt, accelerator);
+      const tcp = this.#link.tcp.save();
+      saveState(this.#memory, memoryBytes, { devices, accelerator, tcp, clockMs });
       const { disk } = this.#cut("serving", this.#memory.cut());
       this.#correctClock(qemu);
       await this.#watched(this.#resume(qemu));

@@ -4,6 +4,7 @@
  */
 import { PAGE_BYTES } from "../checkpoint/memory.ts";
 import type { WorkingMemory } from "../checkpoint/working-memory.ts";
+import type { Accelerator } from "../ports/process-file.ts";
 import type { TcpState } from "./network/tcp.ts";
 
 /** The room for each of the two records, which is many times their size. */
@@ -12,6 +13,8 @@ const RECORD_BYTES = 4 * 1_024 * 1_024;
 export interface SavedState {
   /** The processors and devices, in QEMU's format. */
   readonly devices: Uint8Array;
+  /** Only this one can load `devices`. */
+  readonly accelerator: Accelerator;
   readonly tcp: TcpState;
   /** The guest's wall clock, as far as the host knows it (guest-clock.ts). */
   readonly clockMs: number;

@@ -11,6 +11,8 @@ const MACHINE = process.env["FAULTLINE_DEBIAN_MACHINE"];
 const NODE = process.env["FAULTLINE_NODE_PREFIX"] ?? "";
 const LEFT_OUT = new Set([".git", ".tap", ".faultline"].map((name) => join(packageRoot(), name)));
 const KERNEL_FLAGS = "root=/dev/vda rw console=ttyS0 quiet no_timer_check mitigations=off";
+/** QEMU emulates only AMD's virtualisation, which gives the machine a KVM of its own. */
+const PROCESSOR = "Nehalem,vendor=AuthenticAMD,family=16,model=2,+svm,+npt";
 const FAULTLINE = `#!/bin/sh
 exec /job/node/bin/node /job/faultline/harness/cli/bin.js "$@"
 `;
@@ -29,8 +31,13 @@ export function newJob(t: Test): string {
   return job;
 }
 
-/** Fills the data folder of the machine's engine natively, since a load there takes minutes. */
-export async function copyImages(job: string, images: readonly string[]): Promise<void> {
+/**
+ * Gives the machine Compose, Toxiproxy's image and these images. Its engine's data folder is filled
+ * natively, since a load there takes minutes.
+ */
+export async function copyDocker(job: string, images: readonly string[]): Promise<void> {
+  const { stdout: compose } = await execa("which", ["docker-compose"]);
+  cpSync(compose, join(job, "bin/docker-compose"), { dereference: true });
   const state = mkdtempSync(join(tmpdir(), "faultline-engine-"));
   const host = `--host=unix://${state}/socket`;
   const folders = [`--data-root=${job}/docker`, `--exec-root=${state}`, `--pidfile=${state}/pid`];
@@ -46,7 +53,8 @@ export async function copyImages(job: string, images: readonly string[]): Promis
   const engine = execa("unshare", words, { reject: false });
   try {
     await waitFor(async () => !(await execa("docker", [host, "info"], { reject: false })).failed);
-    await execa("docker", ["save", ...images], { buffer: false }).pipe("docker", [host, "load"]);
+    const save = ["save", "ghcr.io/shopify/toxiproxy:2.12.0", ...images];
+    await execa("docker", save, { buffer: false }).pipe("docker", [host, "load"]);
   } finally {
     engine.kill();
     await engine;
@@ -65,7 +73,7 @@ export async function runInMachine(job: string, script: string, timeout: number)
       [
         ...["-nodefaults", "-display", "none", "-no-reboot", "-machine", "q35"],
         // Its clock counts instructions. In real time, the hosts' timers alone would keep it busy.
-        ...["-accel", "tcg", "-icount", "shift=0", "-cpu", "Nehalem", "-m", "4096"],
+        ...["-accel", "tcg", "-icount", "shift=0", "-cpu", PROCESSOR, "-m", "4096"],
         ...["-kernel", `${MACHINE}/kernel`, "-initrd", `${MACHINE}/initrd`],
         ...["-append", KERNEL_FLAGS, "-serial", "stdio", "-serial", "file:output"],
         ...["-drive", `file=${MACHINE}/root.raw,format=raw,if=virtio,snapshot=on`],

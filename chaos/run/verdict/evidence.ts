@@ -5,6 +5,7 @@
 
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../../harness/check/events.ts";
+import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
 import type { TimedStep } from "../../../harness/check/owners/record.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -86,7 +87,8 @@ export function evidenceOf(recorded: Recorded, isUnfinished = false): Evidence {
   const round = injected.slice(Math.max(0, roundStart));
   return {
     plan,
-    setup,
+    // The hosts decide this after the plan. KVM's times are real, and excuse nothing.
+    setup: acceleratorIn(events) === "kvm" ? { ...setup, isEmulated: false } : setup,
     isUnfinished,
     lines,
     events,

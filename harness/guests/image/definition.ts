@@ -19,7 +19,7 @@ import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts
 import { supportExcept } from "../support.ts";
 import { CHECKPOINTED, refuseUnfitForCheckpoints, UNSUPPORTED_AT_LEVEL_2 } from "./checkpoints.ts";
 import { type Image, readImage } from "./header.ts";
-import { bootCommand, copyCommand, EMULATED_PACE, QEMU } from "./qemu.ts";
+import { acceleratorsOf, bootCommand, copyCommand, EMULATED_PACE, QEMU } from "./qemu.ts";
 
 const OPTIONS = { client: "", memoryMB: 1_024, cpus: 1, startMs: 300_000 } as const;
 const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
@@ -74,7 +74,8 @@ export function loadImageGuest(path: string): ImageGuest {
       const url = clientUrlOf(options);
       const guestPort = url.hosts[0]?.port ?? 0;
       const memoryBytes = Number(options["memoryMB"] ?? OPTIONS.memoryMB) * MIB;
-      const checkpoints = isCheckpointed ? { memoryBytes, guestPort } : undefined;
+      const accelerators = acceleratorsOf(isCheckpointed);
+      const checkpoints = isCheckpointed ? { accelerators, memoryBytes, guestPort } : undefined;
       const startTimeoutMs = Number(options["startMs"] ?? OPTIONS.startMs);
       const program: HostedProgram = {
         ...base,

@@ -1,8 +1,10 @@
 /** The QEMU commands that copy an image onto the mirrored volume and boot from it. */
-import { accessSync, constants, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { VOLUME_BLOCKS_MAX } from "../../../node/core/units.ts";
+import type { Accelerators } from "../../../node/ports/process-file.ts";
 import type { Requirements } from "../../servers/adapter/adapter.ts";
 import type { GuestNode } from "../native/contract.ts";
+import { checkpointedKvm, hasKvmAccess, KVM } from "./accelerator.ts";
 import type { Image } from "./header.ts";
 
 export const QEMU: Requirements = {
@@ -27,22 +29,18 @@ export const EMULATED_PACE = {
   clientTimeoutMs: 20_000,
 } as const;
 
-const KVM = "/dev/kvm";
 const NOBODY = 65_534;
 const VOLUME = "driver=nbd,server.type=fd,server.str=3";
 /** The kernel kills the process when its host ends, also by SIGKILL. */
 const WITH_HOST = ["--pdeathsig", "KILL", "--"];
 
-/** `tcg` is QEMU's software emulation. Under root the VM runs as `nobody`, in the device's group. */
-export function accelerator(): "kvm" | "tcg" {
-  try {
-    accessSync(KVM, constants.R_OK | constants.W_OK);
-    const { mode, gid } = statSync(KVM);
-    const isOpen = process.getuid?.() !== 0 || (mode & (gid === 0 ? 0o002 : 0o020)) !== 0;
-    return isOpen && process.arch === "x64" ? "kvm" : "tcg";
-  } catch {
-    return "tcg";
-  }
+export function acceleratorsOf(isCheckpointed: boolean): Accelerators {
+  return {
+    kvm: isCheckpointed ? checkpointedKvm("host") : ["-accel", "kvm", "-cpu", "host"],
+    // Nehalem (x86-64-v2) is the oldest processor that most distributions accept, and the fastest
+    // to emulate. EMULATED_PROCESSOR tells the user of the others.
+    tcg: ["-accel", "tcg,tb-size=128", "-cpu", "Nehalem"],
+  };
 }
 
 /** Opens the image read-only. An interrupted copy is repeated over the same bytes. */
@@ -56,15 +54,14 @@ export function copyCommand({ path, format }: Image): readonly string[] {
 
 /**
  * The only way in or out of the VM is `guestPort`, forwarded from the node's address. A checkpointed
- * VM gets its network from its host instead, and is always emulated.
+ * VM gets its network from its host instead. The flags of an accelerator are still to be added.
  */
 export function bootCommand(
   { address, port, options }: GuestNode,
   guestPort: number,
   isCheckpointed: boolean,
 ): readonly string[] {
-  const isKvm = !isCheckpointed && accelerator() === "kvm";
-  const group = isKvm ? statSync(KVM).gid || NOBODY : NOBODY;
+  const group = hasKvmAccess() ? statSync(KVM).gid || NOBODY : NOBODY;
   const user =
     process.getuid?.() === 0 ? [`--reuid=${NOBODY}`, `--regid=${group}`, "--clear-groups"] : [];
   const network = `user,id=net,restrict=on,ipv6=off,hostfwd=tcp:${address}:${port}-:${guestPort}`;
@@ -74,11 +71,6 @@ export function bootCommand(
     ...["-sandbox", "on", "-display", "none", "-serial", "stdio", "-no-reboot"],
     // The firmware then writes to the serial console, and gives up at once without a boot loader.
     ...["-machine", "q35,graphics=off", "-boot", "reboot-timeout=0"],
-    // Nehalem (x86-64-v2) is the oldest processor that most distributions accept, and the fastest
-    // to emulate. EMULATED_PROCESSOR tells the user of the others.
-    ...(isKvm
-      ? ["-accel", "kvm", "-cpu", "host"]
-      : ["-accel", "tcg,tb-size=128", "-cpu", "Nehalem"]),
     ...["-m", String(options["memoryMB"]), "-smp", String(options["cpus"])],
     ...["-blockdev", `${VOLUME},node-name=disk`],
     ...["-device", "virtio-blk-pci,drive=disk,bootindex=0"],

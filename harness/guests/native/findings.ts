@@ -6,6 +6,7 @@
 import { isChecked } from "../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../check/durability/read-back.ts";
 import { resetsIn } from "../../check/events.ts";
+import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
 import { remarksOnBoot } from "../../check/native/boot.ts";
 import { describeBridges } from "../../check/native/bridges.ts";
 import { checkpointCost } from "../../check/native/checkpoint-cost.ts";
@@ -29,6 +30,7 @@ const EMULATED =
 const CHECKPOINTED =
   "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint.";
 const CLOCK_STOPS = " The guest's clock stops during each one.";
+const WITH_KVM = " It ran with KVM.";
 const FUSE2FS_NOTE =
   "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
 
@@ -49,6 +51,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const boot = remarksOnBoot(events);
   const members = checkMembers(events, writes);
   const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
+  const isEmulated = acceleratorIn(events) === "tcg";
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
   const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
   return {
@@ -61,11 +64,11 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...describeLostFiles(events),
       ...describeDataOutside(events),
       ...describeVm(events),
-      ...(guest.mount === "tcg" ? [EMULATED] : []),
+      ...(isEmulated ? [EMULATED] : []),
       ...(guest.isCheckpointed === true ? [describeCheckpoints(events)] : []),
     ],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
-    guest: { isEmulated: guest.mount === "tcg", resetConnections: resetsIn(events) },
+    guest: { isEmulated, resetConnections: resetsIn(events) },
     figures: {
       ...commitCost(events, operations),
       ...(guest.isCheckpointed === true && checkpointCost(events)),
@@ -101,6 +104,7 @@ function describeWritesAtRisk(
 
 /** Only a compose guest corrects its clock. The figure `guestClockLagMs` is that of either. */
 function describeCheckpoints(events: SystemRecord["events"]): string {
+  if (acceleratorIn(events) === "kvm") return CHECKPOINTED + WITH_KVM;
   return CHECKPOINTED + (eventsNamed(events, "guest-member").length > 0 ? "" : CLOCK_STOPS);
 }
 
@@ -113,7 +117,9 @@ function describeDataOutside(events: SystemRecord["events"]): readonly string[] 
 function describeVm(events: SystemRecord["events"]): readonly string[] {
   const targets = new Set(eventsNamed(events, "guest-outgoing").map(({ target }) => target));
   const shortage = eventsNamed(events, "alert").find(({ code }) => code === "guest-out-of-memory");
+  const unproven = eventsNamed(events, "guest-accelerator").find((boot) => "proofFailure" in boot);
   return [
+    unproven !== undefined && `${describeAccelerator(unproven)}.`,
     shortage !== undefined && `On ${shortage.source}, ${shortage.detail}.`,
     targets.size > 0 &&
       `Level 3 refuses outgoing connections, and the guest tried to reach ${escapeControls([...targets].join(", "))}.`,

@@ -7,6 +7,7 @@ import { wholeNumber } from "../../support/input/quantities.ts";
 import { MIB } from "../../support/input/text-file.ts";
 import { SCRIPTS } from "../compose/manifest/layout.ts";
 import { levelOf, type Options } from "../compose/read/members.ts";
+import { checkpointedKvm } from "../image/accelerator.ts";
 import { MEMORY_MB_MAX } from "../image/checkpoints.ts";
 import type { HostedProgram } from "../native/contract.ts";
 
@@ -35,13 +36,26 @@ export function inVm(
   options: Options,
 ): { readonly program: HostedProgram; readonly checkpoints: NativeFile["checkpoints"] } {
   const { memoryMB = 1_024, processor = "x86-64-v2" } = v.parse(v.object(VM_OPTIONS), options);
-  const machine = ["-m", String(memoryMB), "-cpu", PROCESSORS[processor]];
+  const model = PROCESSORS[processor];
+  const qemu = (boot: "members" | "disk"): readonly string[] => [
+    ...["sh", `${SCRIPTS}/vm/qemu.sh`, boot],
+    ...["-m", String(memoryMB)],
+  ];
   return {
     program: {
       ...program,
       install: () => ["env", "FAULTLINE_BOOT=set-up", "sh", `${SCRIPTS}/boot.sh`, DATA_DIR],
-      command: () => ["sh", `${SCRIPTS}/vm/qemu.sh`, ...machine],
+      command: () => qemu("members"),
     },
-    checkpoints: { memoryBytes: memoryMB * MIB, guestPort, otherPorts },
+    checkpoints: {
+      accelerators: {
+        kvm: checkpointedKvm(model),
+        tcg: ["-accel", "tcg,tb-size=256", "-cpu", model],
+      },
+      proofCommand: qemu("disk"),
+      memoryBytes: memoryMB * MIB,
+      guestPort,
+      otherPorts,
+    },
   };
 }

@@ -3,6 +3,8 @@ import type { NativeFile } from "../../../node/ports/process-file.ts";
 import { CONTAINER_LOG } from "../../bed/compose/agent-protocol.ts";
 import { guestAddressOf } from "../../guests/compose/manifest/layout.ts";
 import { programOf } from "../../guests/guest.ts";
+import { acceleratorOfImage, allowedOf } from "../../guests/image/accelerator.ts";
+import { acceleratorsOf } from "../../guests/image/qemu.ts";
 import { nativeFileOf } from "../../guests/native/host-file.ts";
 import { layerDirOf } from "../../guests/native/host-layer.ts";
 import { isolate } from "../../guests/native/isolation.ts";
@@ -29,11 +31,19 @@ export function nativeOf(
     base.logFile === CONTAINER_LOG ? CONTAINER_LOG : join(runDir, `${name}.guest.log`);
   const address = guest.supervised === undefined ? base.control.address : guestAddressOf(name);
   const host = { address, logFile, env, isolation };
+  const file = nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions);
+  const { checkpoints } = guest;
+  const isPlainVm = guest.kind === "image" && checkpoints === undefined;
+  const flags = isPlainVm ? acceleratorsOf(false)[acceleratorOfImage(env)] : undefined;
   return {
-    ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
+    ...file,
+    command: [...file.command, ...(flags ?? [])],
     secretsFile: files.secretsFile,
     ...guest.supervised,
-    checkpoints: guest.checkpoints,
+    checkpoints: checkpoints && {
+      ...checkpoints,
+      accelerators: allowedOf(checkpoints.accelerators, env),
+    },
     ...(guest.kind === "image" && { imageBytes: guest.imageBytes }),
   };
 }

@@ -13,8 +13,8 @@ import { fsckCopy } from "../../check/native/e2fsck.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
 import { blocksOfVolumes, type GuestVolume } from "../../check/native/volume-blocks.ts";
 import { isNative, programOf } from "../../guests/guest.ts";
+import { acceleratorOfImage, acceleratorSettingIn } from "../../guests/image/accelerator.ts";
 import { requireCheckpointTools } from "../../guests/image/checkpoints.ts";
-import { accelerator } from "../../guests/image/qemu.ts";
 import { requireDataFits } from "../../guests/native/data-folder.ts";
 import { requireInstalled } from "../../guests/native/host-file.ts";
 import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
@@ -64,13 +64,17 @@ export async function startWithGuest<Whole extends Rig>(
   const versionOf = guest.kind === "program" ? requireInstalled : installedVersion;
   const version = await versionOf(program, env);
   if (isImage && isCheckpointed(spec)) requireCheckpointTools(env);
+  // A bad setting is refused before anything starts.
+  if (guest.isEmulated) acceleratorSettingIn(env);
+  const accelerator = isImage ? acceleratorOfImage(env) : "tcg";
   const started = await start();
   const { bed } = started.nodes;
   const { runDir } = bed.real;
   const rig = program.folders === undefined ? started.rig : isolated(started, options);
-  const mounts = { image: accelerator(), service: "loop", program: mounterHere() } as const;
+  const mounts = { image: accelerator, service: "loop", program: mounterHere() } as const;
   const mount = isCheckpointed(spec) ? "tcg" : mounts[guest.kind];
-  const how = `${mount === "kvm" ? "KVM" : "emulated"}${isCheckpointed(spec) ? ", checkpointed" : ""}`;
+  const plain = mount === "kvm" ? "KVM" : "emulated";
+  const how = isCheckpointed(spec) ? "checkpointed" : plain;
   const shown = guest.isEmulated
     ? ["on QEMU", version, `(${how})`].filter(Boolean).join(" ")
     : version;

@@ -5,8 +5,10 @@
 import { join } from "node:path";
 import { CONTAINER_LOG } from "../../bed/compose/agent-protocol.ts";
 import { nameOf } from "../../check/events.ts";
+import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
 import { remedyOf } from "../../check/native/guest-start.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
+import { ACCELERATOR } from "../../guests/image/accelerator.ts";
 import { EMULATED_PROCESSOR } from "../../guests/image/qemu.ts";
 import type { HostedProgram } from "../../guests/native/contract.ts";
 import { START_TIMEOUT_MS } from "../../guests/native/host-file.ts";
@@ -31,6 +33,7 @@ const MARGIN_MS = 30_000;
 const IDLE_MS = 10_000;
 /** The exit status after SIGILL. */
 const ILLEGAL_INSTRUCTION = 132;
+const SHOWN = ["guest-progress", "guest-power", "guest-accelerator"];
 const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
 
 interface Start extends Pick<RealOptions, "signal" | "onProgress" | "isKept"> {
@@ -57,13 +60,14 @@ export async function untilServing(rig: Rig, start: Start): Promise<void> {
     rig.topology.hosts.every(hasCrashed) ||
     guestStarts(rig.events(), rig.drStatus !== undefined).length > 0;
   const latest = (): RunEvent | undefined =>
-    rig.events().findLast(({ what }) => what === "guest-progress" || what === "guest-power");
+    rig.events().findLast(({ what }) => SHOWN.includes(what));
   const silenceUs = 1_000 * ((program.startTimeoutMs ?? START_TIMEOUT_MS) + MARGIN_MS);
   let shown: RunEvent | undefined;
   if (await until(BOOT_BEGINS_US + 2_000 * (start.spec.failureTimeout ?? 0), hasBegun)) {
     while ((await until(silenceUs, () => isOver() || latest() !== shown)) && !isOver()) {
       shown = latest();
       if (shown?.what === "guest-progress") onProgress?.(describeProgress(shown, start));
+      else if (shown?.what === "guest-accelerator") onProgress?.(describeAccelerator(shown));
       else if (shown?.["state"] === "rebooting") onProgress?.(`${program.name} reboots`);
     }
   }
@@ -109,6 +113,8 @@ function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): Harn
     return refusal(`${name} powered off before it served`, `${output} ${again}`);
   }
   const why = String(end["why"]);
+  if (eventsNamed(events, "guest-accelerator").some(({ accelerator }) => accelerator === null))
+    return refusal(why, `Unset ${ACCELERATOR}, and the emulator stands in for KVM.`);
   if (
     isCheckpointed(start.spec) &&
     eventsNamed(events, "guest-member").some(({ status }) => status === ILLEGAL_INSTRUCTION)
@@ -121,7 +127,7 @@ function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): Harn
     return refusal(why, remedy === undefined ? output : `${remedy} ${output}`);
   }
   const isLate = eventsNamed(events, "guest-not-started").some(({ cause }) => cause === "timeout");
-  const isEmulated = eventsNamed(events, "guest").some(({ mount }) => mount === "tcg");
+  const isEmulated = acceleratorIn(events) === "tcg";
   const mayLackProcessor = isEmulated && eventsNamed(events, "guest-booted").length === 0;
   return refusal(
     why,

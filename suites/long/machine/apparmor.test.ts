@@ -4,12 +4,11 @@
  */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execa } from "execa";
 import t from "tap";
 import { runImage } from "../../../harness/bed/compose/image-tag.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import {
-  copyImages,
+  copyDocker,
   newJob,
   runInMachine,
   skipWithoutMachine,
@@ -55,10 +54,7 @@ await t.test("a stack passes a failover under AppArmor", options, async (t) => {
   // This run also builds the image, which would be slow under emulation.
   const native = await inProject(notes, `${RUN} --out ${t.testdir()}`);
   if (!t.equal(native.status, 0, "it passes here", { out: native.out, err: native.err })) return;
-  const images = [`${runImage()}-mounts`, "node:24-slim", "ghcr.io/shopify/toxiproxy:2.12.0"];
-  await copyImages(job, images);
-  const { stdout: compose } = await execa("which", ["docker-compose"]);
-  cpSync(compose, join(job, "bin/docker-compose"), { dereference: true });
+  await copyDocker(job, [`${runImage()}-mounts`, "node:24-slim"]);
   writeFileSync(join(job, "profile"), PROFILE);
 
   const output = await runInMachine(job, SCRIPT, TIMEOUT_MS - 300_000);

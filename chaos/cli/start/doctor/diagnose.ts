@@ -12,8 +12,9 @@ import { hasLoopbackRange, requirePosix } from "../../../../harness/bed/local/re
 import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
+import { describeAccelerators } from "../../../../harness/guests/image/accelerator.ts";
 import { requireCheckpointTools } from "../../../../harness/guests/image/checkpoints.ts";
-import { accelerator, QEMU } from "../../../../harness/guests/image/qemu.ts";
+import { QEMU } from "../../../../harness/guests/image/qemu.ts";
 import { requireIsolationTools } from "../../../../harness/guests/native/isolation-tools.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { installedVersion } from "../../../../harness/servers/adapter/programs.ts";
@@ -225,14 +226,14 @@ export function findServers(env: StartContext["env"]): Promise<readonly Optional
     }),
     find("libfaketime", "jump-clock on a server", async () => findLibfaketime()),
     find("VM images", "--guest with a raw or qcow2 file", async () => {
-      const version = await installedVersion({ requires: QEMU }, env);
-      return `QEMU ${version}, ${accelerator() === "kvm" ? "with KVM" : "emulated: no access to /dev/kvm"}`;
+      return `QEMU ${await installedVersion({ requires: QEMU }, env)}`;
     }),
     find("checkpoints", "a VM image at Level 3", async () => {
       await installedVersion({ requires: QEMU }, env);
       requireCheckpointTools(env);
-      return "VM images can run at Level 3, emulated";
+      return "VM images can run at Level 3";
     }),
+    find("accelerator", "a VM", async () => describeAccelerators(env)),
   ]);
 }
 

@@ -8,7 +8,8 @@
 import { join } from "node:path";
 import { preferringEmbedded } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { needsEmbedded } from "../../../../harness/bed/proxy/toxics.ts";
-import { guestOf } from "../../../../harness/guests/registry.ts";
+import { ACCELERATOR } from "../../../../harness/guests/image/accelerator.ts";
+import { guestOf, isCheckpointed } from "../../../../harness/guests/registry.ts";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../../harness/record/origin.ts";
 import { openHistory } from "../../../../harness/record/writer.ts";
@@ -86,8 +87,10 @@ export async function runPoint(
   const { placements } = job;
   const plan = placements ? planOfApplication(job) : planOfPoint(job.bed, job.spec, job);
   const needsOwnProxy = job.isCounted === true || needsEmbedded(job.impairment ?? {});
-  const env =
+  const withProxy =
     needsOwnProxy && job.bed !== "compose" ? preferringEmbedded(context.env) : context.env;
+  // The sweep has chosen its method before any host could prove KVM.
+  const env = isCheckpointed(job.spec) ? { ...withProxy, [ACCELERATOR]: "emulator" } : withProxy;
   const began = Date.now();
   const { endsAt } = job;
   const timeUp =

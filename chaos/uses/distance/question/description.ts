@@ -1,8 +1,13 @@
 /** What a stored sweep says about the flags that it was asked with. */
 
 import { isNative } from "../../../../harness/guests/guest.ts";
-import { accelerator } from "../../../../harness/guests/image/qemu.ts";
+import {
+  ACCELERATOR,
+  acceleratorOfImage,
+  acceleratorSettingIn,
+} from "../../../../harness/guests/image/accelerator.ts";
 import { guestOf } from "../../../../harness/guests/registry.ts";
+import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { systemOf } from "../../../../harness/systems/registry.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../../harness/workload/registry.ts";
@@ -36,11 +41,19 @@ export type Description = Pick<
   | "recording"
 >;
 
-/** Whether the guest is a VM that runs without KVM, as it always does at Level 3. */
+/**
+ * Whether the guest is a VM that runs without KVM, as it always does in a sweep at Level 3.
+ *
+ * @throws UsageError
+ */
 function isEmulated(flags: SweepFlags): boolean {
   const guest = guestOf(flags);
-  if (flags.level?.includes("3") === true) return isNative(guest);
-  return guest.kind === "image" && accelerator() === "tcg";
+  // biome-ignore lint/style/noProcessEnv: the sweep's clusters get this environment
+  const { env } = process;
+  if (flags.level?.includes("3") !== true)
+    return guest.kind === "image" && acceleratorOfImage(env) === "tcg";
+  if (!isNative(guest) || acceleratorSettingIn(env) !== "kvm") return isNative(guest);
+  throw new UsageError("limits cannot use KVM at Level 3", `Unset ${ACCELERATOR}.`);
 }
 
 export function descriptionOf(flags: SweepFlags, method: Method, routeFactor: number): Description {

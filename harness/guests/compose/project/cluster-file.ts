@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { packageRoot } from "../../../support/package-paths.ts";
+import { ACCELERATOR } from "../../image/accelerator.ts";
 import {
   ENTRY_POINTS,
   OUTLINE_VARIABLE,
@@ -127,6 +128,7 @@ function controllerOf(base: ShippedService, guest: ComposeGuest, outline: Outlin
     environment: {
       ...base.environment,
       ...PASSWORDS,
+      ...(level === 3 && { [ACCELERATOR]: null }),
       [OUTLINE_VARIABLE]: literal(JSON.stringify({ ...outline, ...(level !== 2 && { level }) })),
     },
   };

@@ -32,6 +32,9 @@ const USUAL_LIMITS: Readonly<Record<string, number>> = {
   nice: 0,
   rtprio: 0,
 };
+/** Rules for devices whose files host.sh makes. */
+const LOOP = "b 7:* rwm";
+const KVM = "c 10:232 rwm";
 const FLUSH_AT_STOP_MS = 10_000;
 /** A VM counts the grace periods by its own clock, which stops for each checkpoint. */
 const VM_STOP_FACTOR = 3;
@@ -137,7 +140,7 @@ export function hostServiceOf(
 }
 
 /** A host needs its own rights, and all that it passes on to a member. */
-function rightsOf({ members }: ComposeGuest, manifest: Manifest): object {
+function rightsOf({ members, level }: ComposeGuest, manifest: Manifest): object {
   const ofMembers = (field: string, own: readonly string[] = []): readonly string[] => [
     ...new Set([...own, ...members.flatMap(({ settings }) => listOf(settings[field]))]),
   ];
@@ -161,7 +164,7 @@ function rightsOf({ members }: ComposeGuest, manifest: Manifest): object {
     cap_drop: [],
     cap_add: ofMembers("cap_add", HOST_CAPABILITIES),
     devices: [...new Set([...Object.keys(DEVICES), ...devices])],
-    device_cgroup_rules: ofMembers("device_cgroup_rules", ["b 7:* rwm"]),
+    device_cgroup_rules: ofMembers("device_cgroup_rules", [LOOP, ...(level === 3 ? [KVM] : [])]),
     // Docker's AppArmor profile denies every mount.
     security_opt: [...security, "apparmor=unconfined"],
     sysctls: { "net.ipv4.ip_forward": "1" },

@@ -18,6 +18,8 @@ while read -r root; do flock -sF "$root" busybox sleep inf & done <"$plan/roots"
 # Only the image of Level 3 has this kernel. The disks are built beside the native set-up.
 if [ -e /opt/faultline-vm/kernel ]; then
   install -d -m 700 /state/vm
+  # Compose would refuse to pass a device that the machine lacks. This file then only fails to open.
+  if mknod -m 660 /dev/kvm c 10 232; then chown node:65534 /dev/kvm; fi
   exec 8>/state/vm/hosts
   {
     unshare -m sh "$scripts/vm/disks.sh" >/tmp/disks 2>&1 || :
