@@ -21,10 +21,10 @@ const PROGRAM = [
   "66c7060480", //        mov dword [MARK_AT], MARK
   Buffer.from(MARK).toString("hex"),
   "6639060080", // count: cmp [COUNTER_AT], eax
-  "7508", //              jne halt
+  "7509", //              jne halt
+  "66ff060080", //        inc dword [COUNTER_AT]
   "6640", //              inc eax
-  "66a30080", //          mov [COUNTER_AT], eax
-  "ebf1", //              jmp count
+  "ebf0", //              jmp count
   "f4", //          halt: hlt
   "ebfd", //              jmp halt
 ];
@@ -77,7 +77,10 @@ class Proof {
     const devices = await this.#countOn(first);
     first.kill();
     this.#failure = "its guest did not continue from a checkpoint";
-    await this.#countOn(await this.#start(devices));
+    const second = await this.#start(devices);
+    await this.#countOn(second);
+    // It may have counted once before it compared.
+    await this.#countOn(second);
     return null;
   }
 

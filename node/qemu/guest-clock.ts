@@ -1,10 +1,10 @@
 /**
- * Follows the wall clock of a checkpointed VM. Under the emulator it stops whenever the VM does, and
- * under KVM only for a takeover. A compose guest is told the host's time when it has fallen behind,
- * steps its clock forward, and reports the result (harness/guests/compose/scripts/vm/clock.sh).
- * Times are milliseconds since 1970.
+ * Follows the wall clock of a checkpointed VM, which stops whenever the VM does. A compose guest is
+ * told the host's time when it has fallen behind, steps its clock forward, and reports the result
+ * (harness/guests/compose/scripts/vm/clock.sh). Times are milliseconds since 1970.
+ *
+ * Under KVM the clock may run through a pause. The lag is then an upper bound, which each report corrects.
  */
-import type { Accelerator } from "../ports/process-file.ts";
 
 /** A smaller step is not worth the emulator's time. It is also the least pause between two. */
 const STEP_MIN_MS = 250;
@@ -13,7 +13,6 @@ export class GuestClock {
   /** What it showed at the guest's last stop. Null until the first. */
   #shownMs: number | null;
   #report: { readonly shownMs: number; readonly atMs: number } | null = null;
-  #stoppedAtMs: number | undefined;
   #toldAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(savedMs: number | null) {
@@ -26,14 +25,13 @@ export class GuestClock {
   }
 
   /** Returns what it shows now. Without a report, it was right at the end of the boot. */
-  stopAfter(resumedAtMs: number, stoppedAtMs: number, accelerator: Accelerator = "tcg"): number {
+  stopAfter(resumedAtMs: number, stoppedAtMs: number): number {
     const report = this.#report;
-    const ranFromMs = accelerator === "kvm" ? (this.#stoppedAtMs ?? resumedAtMs) : resumedAtMs;
     this.#report = null;
-    this.#stoppedAtMs = stoppedAtMs;
     if (report !== null)
-      this.#shownMs = report.shownMs + Math.max(0, stoppedAtMs - Math.max(report.atMs, ranFromMs));
-    else this.#shownMs = (this.#shownMs ?? ranFromMs) + stoppedAtMs - ranFromMs;
+      this.#shownMs =
+        report.shownMs + Math.max(0, stoppedAtMs - Math.max(report.atMs, resumedAtMs));
+    else this.#shownMs = (this.#shownMs ?? resumedAtMs) + stoppedAtMs - resumedAtMs;
     return this.#shownMs;
   }
 

@@ -233,7 +233,7 @@ export class Runner implements Emulator {
         this.#cut("starting", this.#memory.cutBoot());
         await this.#until(() => this.#isApplied);
       }
-      const clockMs = this.#clock.stopAfter(monitor.resumedAt, monitor.stoppedAt, accelerator);
+      const clockMs = this.#clock.stopAfter(monitor.resumedAt, monitor.stoppedAt);
       const tcp = this.#link.tcp.save();
       saveState(this.#memory, memoryBytes, { devices, accelerator, tcp, clockMs });
       const { disk } = this.#cut("serving", this.#memory.cut());

@@ -14,6 +14,7 @@ import { unpackFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { connectRpc } from "../../../harness/bed/compose/rpc.ts";
 import { CONTROLLER } from "../../../harness/bed/compose/run-file.ts";
 import { startTimeoutIn } from "../../../harness/bed/process/start-timeout.ts";
+import { acceleratorSettingIn } from "../../../harness/guests/image/accelerator.ts";
 import type { ClientAddress, ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { sharedSecrets } from "../../../harness/support/secrets.ts";
@@ -52,6 +53,7 @@ export async function startSession<Job = never, Result = unknown>(
   requireContainers(systemOf(spec).topology(spec).hosts);
   // Refuses a bad value before anything is built.
   startTimeoutIn(env);
+  acceleratorSettingIn(env);
   const { deployed, child } = await deployWithWorker(spec, context);
   const { project, file, around, application } = deployed;
   // Once the guest serves, an exit is for the verdict.

@@ -41,8 +41,12 @@ export function hasKvmAccess(): boolean {
 export function acceleratorOfImage(env: Env): Accelerator {
   const setting = acceleratorSettingIn(env);
   if (setting !== "emulator" && hasKvmAccess()) return "kvm";
-  if (setting !== "kvm") return "tcg";
-  throw new UsageError(
+  if (setting === "kvm") throw noKvm();
+  return "tcg";
+}
+
+function noKvm(): UsageError {
+  return new UsageError(
     `${ACCELERATOR} is kvm, but there is no access to ${KVM}`,
     `Join the device's group on an x86-64 machine, or unset ${ACCELERATOR}.`,
   );
@@ -58,9 +62,9 @@ export function describeAccelerators(env: Env): string {
   if (setting === "emulator") return `the emulator, as ${ACCELERATOR} asks`;
   const proven = "KVM, which Level 3 tests at each start";
   if (hasKvmAccess()) return proven;
-  const other = setting === "kvm" ? `none, as ${ACCELERATOR} asks for KVM` : "the emulator";
-  if (!existsSync(KVM)) return `${other}: there is no ${KVM}`;
-  return `for compose guests ${proven}; for VM images ${other}: no access to ${KVM}`;
+  if (setting === "kvm") throw noKvm();
+  if (!existsSync(KVM)) return `the emulator: there is no ${KVM}`;
+  return `for compose guests ${proven}; for VM images the emulator: no access to ${KVM}`;
 }
 
 /** @throws UsageError */

@@ -9,7 +9,7 @@ import { resetsIn } from "../../check/events.ts";
 import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
 import { remarksOnBoot } from "../../check/native/boot.ts";
 import { describeBridges } from "../../check/native/bridges.ts";
-import { checkpointCost } from "../../check/native/checkpoint-cost.ts";
+import { type CheckpointCost, checkpointCost } from "../../check/native/checkpoint-cost.ts";
 import { commitCost } from "../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../check/native/guest-start.ts";
@@ -71,7 +71,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
     guest: { isEmulated, resetConnections: resetsIn(events) },
     figures: {
       ...commitCost(events, operations),
-      ...(guest.isCheckpointed === true && checkpointCost(events)),
+      ...(guest.isCheckpointed === true && checkpointFigures(events)),
     },
     notes: [
       ...members.notes,
@@ -102,10 +102,21 @@ function describeWritesAtRisk(
   return [`Of the writes that were read back, ${grouped(before)} had to survive a reboot.`];
 }
 
-/** Only a compose guest corrects its clock. The figure `guestClockLagMs` is that of either. */
+function isComposeGuest(events: SystemRecord["events"]): boolean {
+  return eventsNamed(events, "guest-member").length > 0;
+}
+
+/** Under KVM, an image's own kernel decides whether its clock stops in a pause, and does not tell. */
+function checkpointFigures(events: SystemRecord["events"]): CheckpointCost {
+  const cost = checkpointCost(events);
+  const isLagKnown = acceleratorIn(events) !== "kvm" || isComposeGuest(events);
+  return isLagKnown ? cost : { ...cost, guestClockLagMs: null };
+}
+
+/** Only a compose guest corrects its clock. */
 function describeCheckpoints(events: SystemRecord["events"]): string {
   if (acceleratorIn(events) === "kvm") return CHECKPOINTED + WITH_KVM;
-  return CHECKPOINTED + (eventsNamed(events, "guest-member").length > 0 ? "" : CLOCK_STOPS);
+  return CHECKPOINTED + (isComposeGuest(events) ? "" : CLOCK_STOPS);
 }
 
 function describeDataOutside(events: SystemRecord["events"]): readonly string[] {

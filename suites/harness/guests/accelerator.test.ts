@@ -1,10 +1,12 @@
 /** The setting that chooses between KVM and the emulator, and what a record says of them. */
 import t from "tap";
+import { findServers } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
 import { acceleratorOfImage, allowedOf } from "../../../harness/guests/image/accelerator.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { requireChosen } from "../../../node/qemu/accelerator.ts";
 
+const skip = process.platform !== "linux" && "needs Linux";
 const kvm = ["-accel", "kvm"];
 const tcg = ["-accel", "tcg"];
 
@@ -15,6 +17,15 @@ await t.test("the setting limits the hosts' choice", async (t) => {
   t.strictSame(allowed("emulator"), { tcg });
   t.throws(() => allowed("tcg"), /must be auto, kvm or emulator, got "tcg"/);
   t.equal(acceleratorOfImage({ FAULTLINE_ACCELERATOR: "emulator" }), "tcg");
+});
+
+await t.test("doctor names the choice, and warns of a bad setting", { skip }, async (t) => {
+  const findingWith = async (setting: string) =>
+    (await findServers({ PATH: "", FAULTLINE_ACCELERATOR: setting })).find(
+      ({ name }) => name === "accelerator",
+    );
+  t.match(await findingWith("emulator"), { state: "ok", found: /^the emulator, as/ });
+  t.match(await findingWith("KVM"), { state: "warn", found: /must be auto, kvm or emulator/ });
 });
 
 await t.test("a boot that needs KVM fails with the reason", async (t) => {

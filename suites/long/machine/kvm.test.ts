@@ -44,7 +44,7 @@ function projectIn(job: string): string {
   return project;
 }
 
-async function survivesWithKvm(t: Test, job: string, line: string): Promise<void> {
+async function survivesWithKvm(t: Test, job: string, line: string): Promise<VerdictDocument> {
   const script = `
 modprobe -a kvm_amd fuse
 udevadm settle
@@ -65,6 +65,7 @@ echo "verdict: $(tr -d '\\n' <.faultline/runs/latest/verdict.json)"
   t.match(verdict.system?.guest, { isEmulated: false, resetConnections: 0 });
   t.match(verdict.recovery, [{ fault: "kill-host", measuredMs: Number }], "a failover took place");
   t.match(verdict, { lost: { acknowledged: 0 }, operations: { fail: 0, info: 0 } });
+  return verdict;
 }
 
 await t.test("a VM image survives a crash with KVM", options, async (t) => {
@@ -72,7 +73,9 @@ await t.test("a VM image survives a crash with KVM", options, async (t) => {
   await buildRedisImage(projectIn(job), "redis.qcow2");
   const proxy = await findProxy({ env: process.env });
   if (proxy.kind === "binary") cpSync(proxy.path, join(job, "bin/toxiproxy-server"));
-  await survivesWithKvm(t, job, `${RUN} --guest ./redis.qcow2 --option memoryMB=128`);
+  const line = `${RUN} --guest ./redis.qcow2 --option memoryMB=128`;
+  const { system } = await survivesWithKvm(t, job, line);
+  t.equal(system?.figures?.["guestClockLagMs"], null, "its clock's lag is not known");
 });
 
 await t.test("a compose guest survives a crash with KVM", options, async (t) => {

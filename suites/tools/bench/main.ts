@@ -117,6 +117,8 @@ async function main(): Promise<void> {
     say(`unknown group ${unknown.join(", ")}; choose from ${Object.keys(GROUPS).join(", ")}`);
     process.exit(USAGE_STATUS);
   }
+  // The groups of Level 3 call their times emulated.
+  process.env["FAULTLINE_ACCELERATOR"] = "emulator";
   const bench: Bench = {
     isFull: full,
     count: (normal, most) => (full ? most : normal),

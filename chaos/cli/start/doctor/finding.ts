@@ -1,4 +1,5 @@
 import { HarnessError } from "../../../../harness/support/errors.ts";
+import { UsageError } from "../../../../harness/support/usage-error.ts";
 
 /** The result of one prerequisite check, which `faultline doctor` prints as one line. */
 export interface Finding {
@@ -22,7 +23,7 @@ export async function findOptional(
   try {
     return { name, state: "ok", found: await look(), hint: null };
   } catch (error: unknown) {
-    if (!(error instanceof HarnessError)) throw error;
+    if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
     return { name, state: "warn", found: error.message, hint: error.hint };
   }
 }

@@ -237,7 +237,7 @@ function startsWith(path: string, text: string): boolean {
 
 export function notesOn(guest: ComposeGuest): readonly string[] {
   const inVm =
-    "Level 3 runs the members in an emulated VM, which is many times slower than a server. They cannot call anything outside it, and see your bound files as they were at `up`.";
+    "Level 3 runs the members in a VM, which without KVM is many times slower than a server. They cannot call anything outside it, and see your bound files as they were at `up`.";
   return [
     ...(guest.level === 3 ? [inVm] : []),
     ...(guest.level === 1

@@ -33,10 +33,3 @@ await t.test("the lag of a guest that does not answer is reported in full", asyn
 await t.test("a takeover tells the time at once", async (t) => {
   t.ok(new GuestClock(1_000).claimStep(1_100));
 });
-
-await t.test("under KVM the clock runs through a pause, but not through a takeover", async (t) => {
-  const active = new GuestClock(null);
-  t.equal(active.stopAfter(1_000, 1_020, "kvm"), 1_020);
-  t.equal(active.stopAfter(1_040, 1_060, "kvm"), 1_060);
-  t.equal(new GuestClock(1_060).stopAfter(2_000, 2_020, "kvm"), 1_080);
-});
