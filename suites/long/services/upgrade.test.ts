@@ -88,33 +88,47 @@ await t.test(
   },
 );
 
-await t.test(
-  "a whole stack's faultline.yml of 0.10.0 runs with this image, without init",
-  { skip, timeout: 600_000 },
-  async (t) => {
-    const faultline = t.fixture("symlink", packageRoot());
-    const folder = t.testdir({ ...unpacked("114a130d/stack"), node_modules: { faultline } });
-    const fixture = join(folder, "volume");
-    unpackData(fixture, "114a130d/stack-volume");
-    const stack = new ProtectedStack(folder);
-    Object.assign(stack.env, { FAULTLINE_IMAGE: runImage(), RELEASE: "this" });
-    try {
-      await stack.compose("build controller");
-      const mount = `--volume=${fixture}:/fixture:ro`;
-      await stack.compose("run --rm -T --no-deps", mount, "faultline-setup", "sh", "-ec", RESTORE);
-      await stack.up();
-      const active = await stack.redundant();
-      const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
-      t.equal(await askGuest(at, "GET", "written-by"), "114a130d");
-      await stack.compose(`kill host-${active}`);
-      t.equal(await eventually(() => askGuest(at, "GET", "written-by")), "114a130d");
-      const members = /db healthy, seed completed, cache running/;
-      t.ok(await eventually(async () => members.test(flat(await stack.faultline("status")))));
-    } finally {
-      await stack.compose("down -v -t 0");
-    }
-  },
-);
+// `RELEASE` changes the job's command. At Level 3 the boot that noticed that outlasts the takeover.
+for (const [level, name, seed] of [
+  [2, "stack", "completed"],
+  [3, "checkpointed-stack", "completed with a new writable layer"],
+] as const) {
+  await t.test(
+    `a whole stack's faultline.yml of 0.10.0 runs with this image at Level ${level}, without init`,
+    { skip, timeout: 600_000 },
+    async (t) => {
+      const faultline = t.fixture("symlink", packageRoot());
+      const folder = t.testdir({ ...unpacked(`114a130d/${name}`), node_modules: { faultline } });
+      const fixture = join(folder, "volume");
+      unpackData(fixture, `114a130d/${name}-volume`);
+      const stack = new ProtectedStack(folder);
+      Object.assign(stack.env, { FAULTLINE_IMAGE: runImage(), RELEASE: "this" });
+      try {
+        await stack.compose("build controller");
+        const mount = `--volume=${fixture}:/fixture:ro`;
+        await stack.compose(
+          "run --rm -T --no-deps",
+          mount,
+          "faultline-setup",
+          "sh",
+          "-ec",
+          RESTORE,
+        );
+        await stack.up();
+        const active = await stack.redundant();
+        const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
+        t.equal(await askGuest(at, "GET", "written-by"), "114a130d");
+        await stack.compose(`kill host-${active}`);
+        t.equal(await eventually(() => askGuest(at, "GET", "written-by")), "114a130d");
+        const members = new RegExp(`db healthy, seed ${seed}, cache running`);
+        t.ok(await eventually(async () => members.test(flat(await stack.faultline("status")))));
+        t.match(await stack.faultline("status"), `vm1 at level ${level}`);
+      } finally {
+        await stack.compose("down -v -t 0");
+      }
+    },
+  );
+}
 
 /** 0.9.0 finds no folder for its volume, and starts a new one. */
 const ROLL_BACK = `old=/proc/$(ps -o pid,args | awk '$4 ~ /supervisor.sh$/ { print $1; exit }')/root/dev/shm/volume/data/%2Fdata
