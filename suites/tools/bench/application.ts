@@ -165,7 +165,7 @@ function figuresOf(name: string, runs: readonly Run[]): readonly Row[] {
   const failedRequests = ({ operations }: Run): number => operations.fail + operations.info;
   const figures = [
     ["the pair's own downtime, ms", pairsOwn, 0],
-    ["downtime with the emulator, ms", downtime, 0],
+    ["downtime, ms", downtime, 0],
     ["failed requests", failedRequests, 0],
     ["write p50, ms", latency, 1],
   ] as const;

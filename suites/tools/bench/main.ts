@@ -91,7 +91,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   live: { title: "A cluster that stays up, `local`", measure: live },
   application: { title: "The guest book after a crash, `compose`", measure: application },
-  miniflux: { title: "Miniflux as a whole stack after a crash, `compose`", measure: miniflux },
+  miniflux: { title: "Miniflux after a crash, `compose`", measure: miniflux },
   failovers: { title: "Repeated failovers, `compose` and `sim`", measure: failovers },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },

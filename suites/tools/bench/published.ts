@@ -18,7 +18,7 @@ const MEASURED = /^(?!group )/;
 
 export const PUBLISHED: Readonly<Record<string, Selection>> = {
   headline: { rows: /^(Level|PostgreSQL)/, columns: HEADLINE_COLUMNS },
-  application: {
+  miniflux: {
     rows: /^Level.*(, ms|failed requests)$/,
     columns: ["Measurement", "Median (range)"],
   },

@@ -14,7 +14,7 @@ import { code, table, withGenerated } from "./markdown.ts";
 /** Each page as it should be, by its path from the root of the repository. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
-    "README.md": `${readmeFigures()}\n\n${guestBookFigures()}`,
+    "README.md": `${readmeFigures()}\n\n${minifluxFigures()}`,
     "docs/reference/guests.md": guestTable(),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
@@ -48,14 +48,20 @@ function readmeFigures(): string {
 }
 
 /** The measurements have one row for each level, guest and figure. */
-function guestBookFigures(): string {
+function minifluxFigures(): string {
   const medians = new Map<string, string[]>();
-  for (const [, name = "", median = ""] of readSection("application").matchAll(
+  for (const [, name = "", median = ""] of readSection("miniflux").matchAll(
     /^\| (.*?): .*? \| ([\d.]+)/gm,
   ))
     medians.set(name, [...(medians.get(name) ?? []), median]);
   return table(
-    ["The guest book", "Downtime after a crash, ms", "Failed requests", "Write p50, ms"],
+    [
+      "Miniflux after a crash",
+      "The pair's downtime, ms",
+      "Whole downtime, ms",
+      "Failed requests",
+      "Write p50, ms",
+    ],
     [...medians].map(([name, figures]) => [name.replace("3,", "3 (emulated),"), ...figures]),
   );
 }
