@@ -5,6 +5,7 @@ import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
 import { acceleratorOfImage, allowedOf } from "../../../harness/guests/image/accelerator.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { requireChosen } from "../../../node/qemu/accelerator.ts";
+import { readPinned, verdictOf } from "../../chaos/quick/verdict/pinned-record.ts";
 
 const skip = process.platform !== "linux" && "needs Linux";
 const kvm = ["-accel", "kvm"];
@@ -49,4 +50,15 @@ await t.test("a run counts as emulated if any boot was", async (t) => {
   t.strictSame([of("loop"), of("kvm"), of("tcg")], [undefined, "kvm", "tcg"]);
   t.equal(of("tcg", "kvm", "kvm"), "kvm");
   t.equal(of("tcg", "kvm", "tcg"), "tcg");
+});
+
+await t.test("with KVM, only a compose guest's clock has a known lag", async (t) => {
+  const withKvm = 'event {"source": "host a", "what": "guest-accelerator", "accelerator": "kvm"}';
+  const lagAfter = async (...edits: string[]) =>
+    (await verdictOf(readPinned("level3-pass"), edits, t.testdir())).system?.figures?.[
+      "guestClockLagMs"
+    ];
+  t.equal(await lagAfter(withKvm), 7_794);
+  t.equal(await lagAfter("drop guest-member"), 7_794, "an emulated image");
+  t.equal(await lagAfter("drop guest-member", withKvm), null, "an image with KVM");
 });
