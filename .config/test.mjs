@@ -12,6 +12,7 @@ import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
 import { longParts, PARTS, partOf } from "./test-parts.mjs";
 import { tiersFor } from "./test-tiers.mjs";
+import { filesOutOfTurn } from "./test-turns.mjs";
 
 refuseWindows("npm test");
 
@@ -155,7 +156,11 @@ const filesOf = (...names) =>
 const isInParts = (file) => parts?.includes(partOf(file.replace("suites/", ""))) ?? true;
 
 async function runAll(run) {
-  const files = [...named, ...filesOf("quick", "slow", "long").filter(isInParts)];
+  const chosen = filesOf("quick", "slow", "long").filter(isInParts);
+  const outOfTurn = filesOutOfTurn(process.env.FAULTLINE_TEST_SIZE, Number(sample));
+  for (const file of chosen.filter((it) => outOfTurn.includes(it)))
+    console.log(`left for another commit: ${file}`);
+  const files = [...named, ...chosen.filter((it) => !outOfTurn.includes(it))];
   for (const file of files.filter(isTimed)) await run([file]);
   await run(files.filter((file) => !isTimed(file)));
   // Packing may rebuild dist/, so no other test may run beside it.
