@@ -50,14 +50,14 @@ export function alarmOf({ what, ...fields }: RunEvent): "failover" | "doubt" | n
   }
 }
 
-export const falseFailovers = (bench: Bench): Promise<readonly Row[]> => measureCalm(bench, 2);
+export const falseFailovers = (bench: Bench): Promise<readonly Row[]> => inRealTime(bench, 2);
 
 export const lockstepFalseFailovers = (bench: Bench): Promise<readonly Row[]> =>
-  measureCalm(bench, 3);
+  inRealTime(bench, 3);
 
-async function measureCalm(bench: Bench, level: 2 | 3): Promise<readonly Row[]> {
-  const local = await inRealTime(bench, level);
-  return [...local, await inSimulatedTime(bench, level)];
+/** At full size it takes hours, and needs no idle machine. */
+export async function simulatedFalseFailovers(bench: Bench): Promise<readonly Row[]> {
+  return [await inSimulatedTime(bench, 2), await inSimulatedTime(bench, 3)];
 }
 
 async function inRealTime(bench: Bench, level: 2 | 3): Promise<readonly Row[]> {
@@ -119,7 +119,11 @@ async function inSimulatedTime(bench: Bench, level: 2 | 3): Promise<Row> {
   };
   await Promise.all(cpus().map(worker));
   const span = `${((spells * SIM_SPELL_S) / 3_600).toFixed(1)} simulated hours in ${spells} seeds`;
-  return failoverRow("false failovers in `sim`, reference workload", span, seen);
+  return failoverRow(
+    `false failovers in \`sim\` at Level ${level}, reference workload`,
+    span,
+    seen,
+  );
 }
 
 /** In a process of its own: one a core. @returns what happened and must not have */

@@ -16,7 +16,11 @@ import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
 import { failovers } from "./failovers.ts";
-import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
+import {
+  falseFailovers,
+  lockstepFalseFailovers,
+  simulatedFalseFailovers,
+} from "./false-failovers.ts";
 import { headline } from "./headline.ts";
 import { images } from "./images.ts";
 import { judgeCost } from "./judge.ts";
@@ -82,6 +86,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
+  },
+  "simulated-false-failovers": {
+    title: "False failovers in the simulator",
+    measure: simulatedFalseFailovers,
   },
   checker: {
     title: "The linearizability checker",
