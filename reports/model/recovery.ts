@@ -68,7 +68,9 @@ function sharesOf({ pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): reado
 function sumText({ measuredMs, pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): string {
   if (pairMs === undefined || measuredMs === null) return "";
   const restMs = measuredMs - pairMs - emulatorMs;
-  return restMs < 1 ? "; their sum" : `; their sum, and ${time(restMs, 1)} with an idle VM`;
+  return restMs < 1
+    ? "; their sum"
+    : `; their sum, and ${time(restMs, 1)} between writes or in an idle VM`;
 }
 
 function applicationFacts(entry: Recovery, time: TimeFormat): readonly Fact[] {

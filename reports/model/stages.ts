@@ -73,12 +73,15 @@ function membersIn(stages: Stages, time: TimeFormat): string {
 
 /** They add up to the downtime. Empty if no failover took place. */
 export function stagesOf(
-  entry: Pick<Recovery, "stages" | "measuredMs" | "applicationWaitMs">,
+  entry: Pick<Recovery, "stages" | "measuredMs" | "applicationWaitMs" | "pairMs">,
   time: TimeFormat = ms,
 ): readonly Stage[] {
   const stages = stageKeys([entry.stages]).map((key): Stage => {
     const span = stageMs(entry, key);
-    const label = (entry.applicationWaitMs !== undefined && AROUND_SERVICE[key]) || stageLabel(key);
+    const usual = (entry.applicationWaitMs !== undefined && AROUND_SERVICE[key]) || stageLabel(key);
+    // Under the emulator, the last reply may come seconds before the fault.
+    const label =
+      key === "detectMs" && entry.pairMs !== undefined ? "last reply to detection" : usual;
     const members = key === "recoverMs" ? membersIn(entry.stages, time) : "";
     return {
       key,
