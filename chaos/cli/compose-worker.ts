@@ -94,9 +94,13 @@ function accepts({ address: host, port }: Address): Promise<boolean> {
 }
 
 const calls: WorkerCalls<PointJob, PointResult> = {
-  run: (plan, { commit, replay }) =>
+  run: (plan, { commit, replay, isGuestLast }) =>
     runScenario(plan, {
-      startBed: bedStarter("compose", { env, startApplication }),
+      startBed: bedStarter("compose", {
+        env,
+        startApplication,
+        loadOfGuest: isGuestLast ? plan.workload.spec : undefined,
+      }),
       runRoot: STATE,
       startedAt: new Date(),
       commit,

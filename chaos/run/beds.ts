@@ -16,7 +16,7 @@ export function bedStarter(
   bed: BedName,
   given: Pick<
     StartContext,
-    "env" | "hostCommand" | "ssh" | "mayBreakDisks" | "spare" | "startApplication"
+    "env" | "hostCommand" | "ssh" | "mayBreakDisks" | "spare" | "startApplication" | "loadOfGuest"
   >,
 ): StartBed {
   return (spec, { plan, ...run }) => {

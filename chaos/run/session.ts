@@ -118,6 +118,7 @@ export class RunSession {
     this.#workload = workload;
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));
+    if (spec.warmsEmulator === true) onProgress("measuring the baseline");
     const waits = { ...rig, waitFor: injections.waitFor.bind(injections) };
     const { plan } = this;
     const rehearse = (): Promise<void> => rehearseCrowd({ rig, plan, injections, workload });

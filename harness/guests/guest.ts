@@ -112,7 +112,7 @@ interface GuestBase extends Support {
   /** The folders on its disk that a result can name. */
   readonly volumes?: readonly GuestVolume[];
   /** Present if a supervisor runs its members, and stores their data by name. */
-  readonly supervised?: Pick<NativeFile, "isContainer" | "clientMember" | "loginFile">;
+  readonly supervised?: Pick<NativeFile, "isContainer" | "clientMember" | "loginFile" | "holdFile">;
   /** Throws BAD_SCENARIO for a size or an option that is out of the guest's range. */
   validate?(spec: ClusterSpec): void;
   /** The guest's own checkers. They run on every record. */

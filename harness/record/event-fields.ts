@@ -256,6 +256,7 @@ interface HostEvents {
   console: { boot: string; line: string };
   "guest-mounted": None;
   "guest-booted": None;
+  "guest-held": None;
   "guest-resumed": None;
   /** Every few seconds of a start. `line` is the guest's last, and `writtenMiB` is of this phase. */
   "guest-progress": {

@@ -12,6 +12,7 @@ import { isUrl } from "./registry.ts";
 import { isRequestFile, type Origin, requestFileAt } from "./requests/file.ts";
 import type { SentInputs } from "./requests/inputs.ts";
 import { RequestLoad, type RequestSetting } from "./requests/load.ts";
+import { unverifiableIn } from "./requests/setup-record.ts";
 
 export interface WorkloadTraits {
   /** Its HTTP requests take the place of the probe's writes, and it has no other clients. */
@@ -32,6 +33,8 @@ export interface WorkloadTraits {
     /** Notes on the parts of the file that are ignored. */
     notes(): readonly string[];
     hasRead(): boolean;
+    /** The place of a setup request whose effect a restart could undo unnoticed. */
+    unverifiableSetup(): string | undefined;
     /** What another machine needs to read the same file. */
     inputs(): SentInputs;
     /** With `isTimedOnly`, the writes are never read back. */
@@ -57,6 +60,7 @@ function ofRequestFile(path: string): WorkloadTraits {
       notes: () => requestFileAt(path).notes,
       inputs: () => requestFileAt(path).inputs,
       hasRead: () => requestFileAt(path).reads.length > 0,
+      unverifiableSetup: () => unverifiableIn(requestFileAt(path))?.at,
       open({ isTimedOnly, ...setting }) {
         const file = requestFileAt(path);
         return new RequestLoad(isTimedOnly ? { ...file, reads: [] } : file, setting);

@@ -138,6 +138,8 @@ const native = v.object({
   ),
   /** Holds the passwords of a compose service, for a ping that needs one. */
   loginFile: v.optional(path),
+  /** While it exists, the native set-up before a VM's boot keeps its members running. */
+  holdFile: v.optional(path),
   /** Holds the patterns to hide in its output (node/native/secrets.ts). */
   secretsFile: v.optional(path),
   /** Deadline from the boot to being ready. */

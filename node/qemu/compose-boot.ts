@@ -2,6 +2,8 @@
  * One boot of a compose guest in a VM. Its set-up runs natively first, as at Level 2, since
  * migrations and init scripts would take minutes under the emulator.
  */
+import { existsSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { checkBlank, startSandbox } from "../block/sandbox.ts";
 import { Members } from "../native/members.ts";
 import { untilReady } from "../native/readiness.ts";
@@ -9,6 +11,8 @@ import type { Exit, Report, Supervisor } from "../native/supervisor.ts";
 import { type MirroredVolume, ownerOf } from "../native/volume.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import type { GuestClock } from "./guest-clock.ts";
+
+const HOLD_POLL_MS = 50;
 
 export class ComposeBoot {
   /** The supervisor in the VM lets clients in. */
@@ -70,6 +74,14 @@ export class ComposeBoot {
     return { how: `exit status ${this.#exitStatus}`, hasExitStatus: true };
   }
 
+  /** Lets the harness send its first requests to the members while they run natively. */
+  async #hold(signal: AbortSignal): Promise<void> {
+    const { holdFile } = this.#file;
+    const isHeld = (): boolean => !signal.aborted && holdFile !== undefined && existsSync(holdFile);
+    if (isHeld()) this.#report("guest-held", {});
+    while (isHeld()) await setTimeout(HOLD_POLL_MS);
+  }
+
   #runNatively(
     volume: MirroredVolume,
     { labelled, isBlank }: { readonly labelled: string; readonly isBlank: boolean },
@@ -83,6 +95,7 @@ export class ComposeBoot {
     const finish = async (): Promise<void> => {
       await members.ready;
       await untilReady(file, ending.signal);
+      await this.#hold(ending.signal);
       if (ending.signal.aborted) return;
       // A flush would mark a new volume as installed, which only a start in the VM may do.
       isSetUp = true;

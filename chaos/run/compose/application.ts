@@ -69,6 +69,11 @@ export class Application implements StartUp {
     this.#early = nodesBefore(stack, setup.members).map(({ name }) => this.containers.of(name));
   }
 
+  /** The services that start once the guest serves. */
+  get late(): readonly Container[] {
+    return this.containers.all.filter((container) => !this.#early.includes(container));
+  }
+
   now(): Micros {
     return 1_000 * performance.now();
   }
@@ -98,9 +103,8 @@ export class Application implements StartUp {
    * @throws HarnessError PROCESS_EXITED, PROCESS_NOT_READY with the end of the service's log
    */
   async startRest(worker: Worker): Promise<void> {
-    const late = this.containers.all.filter((container) => !this.#early.includes(container));
     const deadline = this.#deadline();
-    await this.#start(late, deadline);
+    await this.#start(this.late, deadline);
     for (const origin of this.setup.origins) await this.#untilOpen(origin, worker, deadline);
     this.#worker = worker;
     this.containers.begin();

@@ -29,12 +29,19 @@ export type PlainMethod =
   | "finish"
   | "close";
 
+interface RunDetails {
+  readonly commit: string;
+  readonly replay: string;
+  /** No service of the application starts after the guest. */
+  readonly isGuestLast: boolean;
+}
+
 /**
  * The calls that the worker serves. A worker does one job: a run, one measurement of a parameter
  * sweep, or a cluster for a test suite.
  */
 export interface WorkerCalls<PointJob = never, PointResult = unknown> {
-  run(plan: Plan, by: { readonly commit: string; readonly replay: string }): Promise<RunOutcome>;
+  run(plan: Plan, by: RunDetails): Promise<RunOutcome>;
   measure(job: PointJob): Promise<PointResult>;
   open(options: ClusterOptions): Promise<Cluster["clients"]>;
   call(method: PlainMethod, args: readonly unknown[]): Promise<unknown>;

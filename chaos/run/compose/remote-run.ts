@@ -32,6 +32,7 @@ export async function runInCompose(
       const outcome = await session.worker.run(plan, {
         commit,
         replay: options.replayOf(folder, plan),
+        isGuestLast: session.isGuestLast,
       });
       verdict = withPathsIn(folder, outcome);
       return { ...outcome, verdict, folder };

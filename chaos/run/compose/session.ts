@@ -34,6 +34,8 @@ const WORKER = ["node", "/app/dist/bin/harness/controller.js"];
 
 export interface Session<Calls extends object = WorkerCalls> {
   readonly worker: BirpcReturn<Calls, CallerCalls>;
+  /** The application runs, and none of its services starts after the guest. */
+  readonly isGuestLast: boolean;
   /** Where a switch's client port is published. */
   clientAddress(site: string): Promise<ClientAddress>;
   /**
@@ -79,6 +81,7 @@ export async function startSession<Job = never, Result = unknown>(
   signal?.addEventListener("abort", interrupt);
   const session: Session<WorkerCalls<Job, Result>> = {
     worker,
+    isGuestLast: application?.late.length === 0,
     async clientAddress(site) {
       const inner = String(deployed.clientPort);
       const published = await project.compose(file, "port", serviceOf(site), inner);

@@ -55,6 +55,7 @@ export async function awaitRecovery(run: RecoveryRun): Promise<boolean> {
     ({ after }) => after === "recovered",
   );
   const deadline = settledAt + (isDead ? 0 : patienceUs(plan));
+  if (plan.workload.spec.warmsEmulator === true) onProgress("waiting until the service is steady");
   let reached = await awaitUntil(run, settledAt, deadline);
   const extended = reached.isServed || isDead ? null : await deadlineAfterRetry(run, settledAt);
   if (extended !== null) reached = await awaitUntil(run, settledAt, extended);

@@ -278,6 +278,8 @@ class Timeline {
     if (atMs !== null) await this.#injections.untilPlanned(start + atMs * 1_000);
     if (when === null) return true;
     if (when.after === "recovered" && this.#series !== null) {
+      if (this.#plan.workload.spec.warmsEmulator === true)
+        this.#onProgress("waiting until the pair is redundant and the service is steady");
       const isRepaired = await awaitRepair(this.#series);
       if (isRepaired) await this.#wait(when.plusMs);
       return isRepaired;

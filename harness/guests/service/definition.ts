@@ -8,6 +8,7 @@ import { DATA_DIR } from "../../../node/block/sandbox-script.ts";
 import type { Env } from "../../docker/file/deployment.ts";
 import { HarnessError } from "../../support/errors.ts";
 import {
+  HOLD_FILE,
   LOGIN_FILE,
   OUTLINE_VARIABLE,
   type Outline,
@@ -152,7 +153,7 @@ function defineService(
         ...(isCheckpointed ? inVm(hosted, ports, options) : { program: hosted }),
         ports,
         volumes: outline.volumes ?? [],
-        supervised: { isContainer: true, clientMember, loginFile: LOGIN_FILE },
+        supervised: { isContainer: true, clientMember, loginFile: LOGIN_FILE, holdFile: HOLD_FILE },
         ...rest,
         ...(client && { client: { ...client, application } }),
       };

@@ -104,7 +104,7 @@ async function askAll(
   await Promise.all(running.map((name) => nodes.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
 }
 
-/** `limits` times a request file in this process, and the clients must not repeat its setup. */
+/** `limits` and native-proof.ts send a setup from this process, which the clients must not repeat. */
 function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
   const setup = setupSentTo(real);
   if (setup === undefined) return undefined;

@@ -24,6 +24,7 @@ import { installedVersion } from "../../servers/adapter/programs.ts";
 import { guestCacheOf } from "./guest-cache.ts";
 import { withLinkLoops } from "./guest-route.ts";
 import { withCleanStop, withLayers } from "./isolated-guest.ts";
+import { holdSetUp } from "./native-proof.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 import { untilServing } from "./until-serving.ts";
@@ -67,6 +68,7 @@ export async function startWithGuest<Whole extends Rig>(
   // A bad setting is refused before anything starts.
   if (guest.isEmulated) acceleratorSettingIn(env);
   const accelerator = isImage ? acceleratorOfImage(env) : "tcg";
+  const proof = holdSetUp(spec, options);
   const started = await start();
   const { bed } = started.nodes;
   const { runDir } = bed.real;
@@ -92,7 +94,8 @@ export async function startWithGuest<Whole extends Rig>(
       onProgress?.(
         `a full system boots for minutes; its console goes to ${join(runDir, "*.guest.log")}`,
       );
-    await untilServing(started.rig, { ...options, program, isImage, spec, bed });
+    await untilServing(started.rig, { ...options, program, isImage, spec, bed, proof });
+    proof?.release();
     // A blocked cluster is for the caller to report.
     if (guestStarts(rig.events(), false).length > 0) await options.startApplication?.(rig);
   } catch (error: unknown) {

@@ -10,7 +10,7 @@ import type { Members } from "../../bed/local/address-plan.ts";
 import type { BedSetup } from "../../bed/local/real-bed.ts";
 import { startTimeoutIn } from "../../bed/process/start-timeout.ts";
 import { REAL_BEDS, type RealBedName } from "../../bed/registry.ts";
-import { wasmOf } from "../../guests/registry.ts";
+import { isCheckpointed, wasmOf } from "../../guests/registry.ts";
 import { usesContainers } from "../../record/beds.ts";
 import type { EventName } from "../../record/types.ts";
 import type { StartContext } from "../../rig/definition.ts";
@@ -28,7 +28,7 @@ export interface Deployment extends NodeFiles {
 
 export interface RealOptions
   extends Omit<BedSetup, "members" | "geography">,
-    Pick<StartContext, "startApplication"> {
+    Pick<StartContext, "startApplication" | "loadOfGuest"> {
   /** Name of the scenario, for the history's header. */
   readonly scenario: string;
   /** Programs in place of the built ones. */
@@ -83,6 +83,7 @@ export async function startNodes(
   const nodes = new Nodes(bed, { commands, writeFiles, readyMs, isKept, periodic });
   const cluster = `cluster ${bed.plan.number}`;
   if (!isInContainers) onProgress?.(`${cluster}: starting`);
+  else if (isCheckpointed(spec)) onProgress?.("starting the hosts");
   await bed.bringUp(nodes);
   if (isKept && !isInContainers) bed.processes.stoppedGently = deployment.diskOwners;
   await bed.links.calibrate().catch(async (error: unknown) => {

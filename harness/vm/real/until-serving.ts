@@ -19,6 +19,7 @@ import type { RunEvent } from "../../record/types.ts";
 import type { ClusterSpec, Rig } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { escapeControls } from "../../support/input/escape.ts";
+import type { NativeProof } from "./native-proof.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 
@@ -41,6 +42,7 @@ interface Start extends Pick<RealOptions, "signal" | "onProgress" | "isKept"> {
   readonly spec: ClusterSpec;
   readonly isImage: boolean;
   readonly bed: Nodes["bed"];
+  readonly proof?: NativeProof | undefined;
 }
 
 /** @throws HarnessError GUEST_NOT_STARTED */
@@ -63,8 +65,20 @@ export async function untilServing(rig: Rig, start: Start): Promise<void> {
     rig.events().findLast(({ what }) => SHOWN.includes(what));
   const silenceUs = 1_000 * ((program.startTimeoutMs ?? START_TIMEOUT_MS) + MARGIN_MS);
   let shown: RunEvent | undefined;
+  let { proof } = start;
+  const heldOn = (): string | undefined => {
+    const [held] = proof === undefined ? [] : eventsNamed(rig.events(), "guest-held");
+    return held === undefined ? undefined : (nameOf(held.source, "host") ?? RECOVERY_HOST);
+  };
+  const hasNews = (): boolean => isOver() || latest() !== shown || heldOn() !== undefined;
   if (await until(BOOT_BEGINS_US + 2_000 * (start.spec.failureTimeout ?? 0), hasBegun)) {
-    while ((await until(silenceUs, () => isOver() || latest() !== shown)) && !isOver()) {
+    while ((await until(silenceUs, hasNews)) && !isOver()) {
+      const host = heldOn();
+      if (host !== undefined) {
+        await proof?.run(host, start.bed);
+        proof = undefined;
+        continue;
+      }
       shown = latest();
       if (shown?.what === "guest-progress") onProgress?.(describeProgress(shown, start));
       else if (shown?.what === "guest-accelerator") onProgress?.(describeAccelerator(shown));

@@ -3,6 +3,7 @@
  * usually reads that find it, and setup requests such as a login. `Application` sends the setup
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
+import { invariant } from "../../../node/core/invariant.ts";
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
 import { Cookies } from "./cookies.ts";
@@ -11,11 +12,11 @@ import type { Message } from "./fields.ts";
 import type { RequestFile } from "./file.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { mapLeaves, parseJson } from "./json.ts";
+import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
-import { formTargetOf, isLoginPage } from "./redirects.ts";
-import type { IsLike } from "./reply-shape.ts";
+import { formTargetOf, isLoginPage, locationsLike } from "./redirects.ts";
 import { type Read, type Request, renderMessage } from "./request.ts";
-import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
+import { isRefusedRepeat, recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
 
@@ -53,21 +54,6 @@ export interface Submission {
   mayBeComplete: boolean;
 }
 
-/** What proof.ts has learnt about a read, before any fault. */
-interface Habits {
-  /** How many rows of a listing one write has. */
-  rowsPerWrite: number;
-  /** Every write had exactly that many. */
-  hasFixedRows?: boolean;
-  /** Its failures for an id that was never written, and for a write without its last request. */
-  readonly absentReplies: IsLike[];
-  /** It returns the part of a file that has arrived, as for an upload that can be resumed. */
-  servesUnfinished?: boolean;
-  /** It shows a write of several requests before the last one is sent. */
-  isEarly?: boolean;
-  isLeftOut?: boolean;
-}
-
 /** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
 interface Session {
   readonly jar: Cookies;
@@ -85,15 +71,9 @@ export class Application {
   renewals = 0;
   /** An upper bound on the writes that it has stored. */
   writesSent = 0;
-  /**
-   * Whether a redirect to this location acknowledges a write. proof.ts narrows it before any fault.
-   */
-  isStoredAt: (location: string) => boolean = () => true;
   /** A write of several requests that the proof has sent without its last one. */
   cutWrite: Write | undefined;
-  /** Whether its reply to a write repeats the id. proof.ts learns that before any fault. */
-  repeatsId = false;
-  readonly #habits = new Map<Read, Habits>();
+  readonly lessons: Lessons;
   /** The values that requests take from each other's exchanges. */
   readonly #references: readonly { readonly part: Reference; readonly user: Request | Read }[];
   readonly #agent: UserAgent;
@@ -123,7 +103,8 @@ export class Application {
       drawn.map(([part, value], index) => [part, earlier?.drawn[index] ?? value]),
     );
     this.setupRecord = { id: earlier?.id ?? nextId(), drawn: [...values.values()], replies: [] };
-    this.#earlier = earlier;
+    this.#earlier = structuredClone(earlier);
+    this.lessons = this.#earlier?.restart?.lessons ?? noLessons(file.reads);
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -133,8 +114,8 @@ export class Application {
   }
 
   habitsOf(read: Read): Habits {
-    const habits = this.#habits.get(read) ?? { rowsPerWrite: 1, absentReplies: [] };
-    this.#habits.set(read, habits);
+    const habits = this.lessons.habits[this.file.reads.indexOf(read)];
+    invariant(habits !== undefined, "a read belongs to the application's file");
     return habits;
   }
 
@@ -233,9 +214,7 @@ export class Application {
       // A form's token may be valid for one attempt only, so a GET is sent again.
       if (this.#done.has(request) && request.method !== "GET") continue;
       const cookies = session.jar.summary();
-      const replies: HttpReply[] = [];
-      const sender = recording(via, replies, this.#earlier?.replies[index]);
-      const exchange = await this.#sendStep(sender, request, session);
+      const { exchange, replies } = await this.#sendOrReplay(via, request, index);
       if (exchange.failure !== null || exchange.missing !== undefined) return exchange;
       for (const [part, value] of exchange.picked) session.values.set(part, value);
       if (session.jar.summary() !== cookies || isLogin(request, this.#credentials))
@@ -244,6 +223,24 @@ export class Application {
       this.setupRecord.replies[index] = replies;
     }
     return null;
+  }
+
+  async #sendOrReplay(
+    via: Sender,
+    request: Request,
+    index: number,
+  ): Promise<{ readonly exchange: Exchange; readonly replies: HttpReply[] }> {
+    const { replies: all = [], restart } = this.#earlier ?? {};
+    const earlier = all[index];
+    const replies: HttpReply[] = [];
+    const send = (replayed?: HttpReply[]): Promise<Exchange> => {
+      replies.length = 0;
+      return this.#sendStep(recording(via, replies, replayed), request, this.#session);
+    };
+    const isInDoubt = restart !== undefined && restart.lessons === undefined;
+    const exchange = await send(isInDoubt ? undefined : earlier);
+    const hasSurvived = isInDoubt && earlier !== undefined && isRefusedRepeat(exchange);
+    return { exchange: hasSurvived ? await send(earlier) : exchange, replies };
   }
 
   async #sendLogin(via: HttpSender): Promise<null> {
@@ -335,7 +332,7 @@ export class Application {
    * by that object's key finds nothing, which does not show that the write is lost.
    */
   #doubtAbout({ status, body }: HttpReply, id: number, picked: Values): string | undefined {
-    if (!this.repeatsId || picked.size === 0) return undefined;
+    if (!this.lessons.repeatsId || picked.size === 0) return undefined;
     if (idsIn([body, ...picked.values()].join(" ")).includes(id)) return undefined;
     const keys = [...picked.values()].map((value) => JSON.stringify(value)).join(", ");
     return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
@@ -348,7 +345,8 @@ export class Application {
     if (target === undefined || hasOwnRule || !this.file.writes.includes(request))
       return objectionTo(reply, expectation, target !== undefined);
     if (isLoginPage(target)) return `status ${reply.status} to the login page`;
-    if (request === this.file.write && !this.isStoredAt(target))
+    const { storedAt } = this.lessons;
+    if (request === this.file.write && storedAt !== undefined && !locationsLike(storedAt)(target))
       return `status ${reply.status} to another page than usual`;
     return objectionTo(reply, expectation, true);
   }

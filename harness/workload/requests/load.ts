@@ -8,6 +8,7 @@
  */
 import type { Micros } from "../../record/types.ts";
 import type { Clock, Endpoint } from "../../rig/connection.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import type { Choice, KeyValueChoice } from "../choice.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
@@ -19,7 +20,7 @@ import type { RequestFile } from "./file.ts";
 import { readAll } from "./final-reads.ts";
 import { nextId } from "./ids.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./listing-watch.ts";
-import { firstWrite, prove } from "./proof.ts";
+import { confirm, firstWrite, prove } from "./proof.ts";
 import { recordFindings } from "./recorded-reads.ts";
 import type { Read } from "./request.ts";
 import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
@@ -49,31 +50,39 @@ export interface RequestSetting {
   readonly timeoutMs?: number | undefined;
   readonly warmsEmulator?: boolean | undefined;
   readonly earlierSetup?: SetupRecord | undefined;
+  /** The application restarts after `prove`, and another process continues. */
+  readonly precedesRestart?: boolean;
 }
 
 /** State that later runs reuse if they get the same deployment: the same servers and data. */
 interface Known {
-  readonly application: Application;
+  application: Application;
   isProven: boolean;
+  readonly precedesRestart: boolean;
 }
 
 const knownByDeployment = new WeakMap<object, Known>();
 
 /** The setup that this process has sent to a deployment, if any. */
 export function setupSentTo(identity: object): SetupRecord | undefined {
-  return knownByDeployment.get(identity)?.application.setupRecord;
+  const known = knownByDeployment.get(identity);
+  if (known?.precedesRestart !== true) return known?.application.setupRecord;
+  const { setupRecord, lessons, reads, file } = known.application;
+  // A read that was left out may need more time than it had.
+  const isWhole = known.isProven && reads.length === file.reads.length;
+  return { ...setupRecord, restart: isWhole ? { lessons } : {} };
 }
 
 export class RequestLoad {
   readonly #setting: RequestSetting;
   readonly #known: Known;
-  readonly #reader: Reader;
+  #reader: Reader;
   readonly #drainMs: number;
   readonly #listKey: string;
-  readonly #writer: Writer;
+  #writer: Writer;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
-  readonly #renewalsBefore: number;
+  #renewalsBefore = 0;
   /** The unchecked writes that `readEndpoint` has yet to read, and those that it has read. */
   readonly #unread: Write[] = [];
   readonly #read: Write[] = [];
@@ -83,20 +92,24 @@ export class RequestLoad {
   #isClosed = false;
 
   constructor(file: RequestFile, setting: RequestSetting) {
-    const { target, prefix = "", options, clock, recorder } = setting;
+    const { target, prefix = "", options, earlierSetup, precedesRestart = false } = setting;
     const identity = target.deployment?.identity ?? this;
     const known = knownByDeployment.get(identity);
     this.#setting = setting;
     this.#known =
       known?.application.file.write === file.write
         ? known
-        : { application: new Application(file, setting.earlierSetup), isProven: false };
+        : { application: new Application(file, earlierSetup), isProven: false, precedesRestart };
     knownByDeployment.set(identity, this.#known);
-    this.#renewalsBefore = this.#known.application.renewals;
     this.#drainMs = Number(options?.["drainMs"] ?? DRAIN_MS);
     this.#listKey = `${prefix}writes`;
     this.#reader = this.#readerOf(this.#known.application, target);
-    this.#writer = new Writer({
+    this.#writer = this.#newWriter();
+  }
+
+  #newWriter(): Writer {
+    const { clock, target, recorder, warmsEmulator } = this.#setting;
+    return new Writer({
       reader: this.#reader,
       clock,
       target,
@@ -104,7 +117,7 @@ export class RequestLoad {
       choiceOf: (id) => this.#choiceOf(id),
       onAcknowledged: () => {
         // Under an emulator, a read must not add to the writes that wait.
-        if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
+        if (warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();
       },
     });
@@ -124,15 +137,15 @@ export class RequestLoad {
     const known = this.#known;
     const { target, warmsEmulator } = this.#setting;
     this.#readyMs = readyMs;
-    // A cold emulator may need a minute for a login, and a setup may not be repeatable.
-    const reader =
-      warmsEmulator === true ? this.#readerOf(known.application, target, readyMs) : this.#reader;
     try {
-      await (known.isProven ? firstWrite : prove)(reader, readyMs, onProgress);
+      if (known.isProven) await firstWrite(this.#firstReader(), readyMs, onProgress);
+      else if (!(await this.#hasProofSurvived(onProgress)))
+        await prove(this.#firstReader(), readyMs, onProgress);
       known.isProven = true;
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }
+    this.#renewalsBefore = known.application.renewals;
     if (target.deployment?.startCopy !== undefined) return;
     // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
     const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
@@ -140,6 +153,31 @@ export class RequestLoad {
       const watcher = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(watcher, read));
     }
+  }
+
+  /** A cold emulator may need a minute for a login, and a setup may not be repeatable. */
+  #firstReader(): Reader {
+    const { target, warmsEmulator } = this.#setting;
+    if (warmsEmulator !== true) return this.#reader;
+    return this.#readerOf(this.#known.application, target, this.#readyMs);
+  }
+
+  /** Whether a proof from before a restart still holds. If it fails, the load starts afresh. */
+  async #hasProofSurvived(onProgress?: (line: string) => void): Promise<boolean> {
+    const { earlierSetup, target } = this.#setting;
+    if (earlierSetup?.restart?.lessons === undefined) return false;
+    try {
+      await confirm(this.#firstReader(), onProgress);
+      return true;
+    } catch (error: unknown) {
+      if (!(error instanceof HarnessError) || this.#isClosed) throw error;
+    }
+    onProgress?.("the setup has not survived the start of the VM, so it is sent again");
+    const { file } = this.#known.application;
+    this.#known.application = new Application(file, { ...earlierSetup, restart: {} });
+    this.#reader = this.#readerOf(this.#known.application, target);
+    this.#writer = this.#newWriter();
+    return false;
   }
 
   /** The probe's next operation. */

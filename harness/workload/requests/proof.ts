@@ -10,7 +10,6 @@ import { type Exchange, lacking, type Write } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { formTargetOf, locationsLike } from "./redirects.ts";
-import { likenessOf } from "./reply-shape.ts";
 import type { Read } from "./request.ts";
 import { ABSENT, IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
 import { refusal } from "./transcript.ts";
@@ -49,8 +48,8 @@ export async function firstWrite(
  * @throws HarnessError as `firstWrite` does
  */
 export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
-  const { application, via } = reader;
-  const { writes, reads } = application.file;
+  const { application } = reader;
+  const { reads } = application.file;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
   const first = await firstWrite(reader, readyMs, onProgress);
@@ -59,7 +58,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   onSlowStep?.("testing that the reads find the writes");
   const write = await proveRead(reader, main, first, readyMs);
   if (write === null) return;
-  application.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
+  application.lessons.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
   if (formTargetOf(write.reply) !== undefined) await learnRedirect(reader, main, write, readyMs);
   const forEachRead = async (test: (read: Read) => Promise<unknown>): Promise<void> => {
     const { reads: used } = application;
@@ -71,17 +70,38 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   };
   await forEachRead(async (read) => read !== main && proveRead(reader, read, write, readyMs));
   await forEachRead(async (read) => read.by === "listing" && proveListing(reader, read, readyMs));
-  if (writes.length === 1 || application.reads.length === 1) return;
-  const cut = await application.submit(via, application.begin(nextId()), writes.length - 1);
-  if (cut.failure !== null)
-    throw refusal(reader, `${cut.request.at}: the write failed before any fault`, [cut], CORRECT);
-  application.cutWrite = cut;
+  const cut = await sendCutWrite(reader);
+  if (cut === null) return;
   const whole = await firstWrite(reader, readyMs);
   await forEachRead(async (read) => {
     if (whole !== null) await requireFound(reader, read, whole);
     await learnAbsence(reader, read, cut);
     await learnWhetherEarly(reader, read);
   });
+}
+
+/**
+ * Tests that a setup and a proof still hold after a restart of the application.
+ * @throws HarnessError as `firstWrite` does
+ */
+export async function confirm(reader: Reader, onProgress?: Progress): Promise<void> {
+  onProgress?.("sending a write and its reads to the cold VM");
+  const write = await firstWrite(reader, reader.lagMs);
+  if (write === null) return;
+  for (const read of reader.application.reads) await findWrite(reader, read, write, reader.lagMs);
+  await sendCutWrite(reader);
+}
+
+/** Sends a write without its last request. Null unless it has several, and several reads. */
+async function sendCutWrite(reader: Reader): Promise<Exchange | null> {
+  const { application, via } = reader;
+  const { writes } = application.file;
+  if (writes.length === 1 || application.reads.length <= 1) return null;
+  const cut = await application.submit(via, application.begin(nextId()), writes.length - 1);
+  if (cut.failure !== null)
+    throw refusal(reader, `${cut.request.at}: the write failed before any fault`, [cut], CORRECT);
+  application.cutWrite = cut;
+  return cut;
 }
 
 /** Learns how the read replies for a write that it does not have. Returns its search. */
@@ -94,7 +114,7 @@ async function learnAbsence(reader: Reader, read: Read, write: Write): Promise<S
   if (!failure) habits.servesUnfinished = true;
   else if (search.errors.has(write.id)) {
     await search.look([write]);
-    habits.absentReplies.push(likenessOf(reply, search.last?.reply ?? reply));
+    habits.absentReplies.push([reply, search.last?.reply ?? reply]);
   }
   return search;
 }
@@ -188,8 +208,9 @@ async function learnRedirect(
   const second = await firstWrite(reader, readyMs);
   if (second === null) return;
   await requireFound(reader, read, second);
-  const isLike = locationsLike([first, second].flatMap(({ reply }) => formTargetOf(reply) ?? []));
-  application.isStoredAt = isLike;
+  const storedAt = [first, second].flatMap(({ reply }) => formTargetOf(reply) ?? []);
+  const isLike = locationsLike(storedAt);
+  application.lessons.storedAt = storedAt;
   const refusedAt = formTargetOf(stranger?.reply ?? null);
   if (stranger === null || stranger.failure !== null || !refusedAt || !isLike(refusedAt)) return;
   const search = new Search(reader, read);

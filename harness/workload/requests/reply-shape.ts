@@ -1,8 +1,8 @@
 /** Recognises a reply that an application has given before, such as its own "no such id". */
 import type { HttpReply } from "../clients/http.ts";
 
-type Reply = Pick<HttpReply, "status" | "body">;
-export type IsLike = (reply: Reply) => boolean;
+export type Sample = Pick<HttpReply, "status" | "body">;
+type IsLike = (reply: Sample) => boolean;
 
 /** The words of a body and the text between them, without ids, times and request numbers. */
 function wordsOf(body: string): readonly string[] {
@@ -10,7 +10,7 @@ function wordsOf(body: string): readonly string[] {
 }
 
 /** A word in which the two samples differ, such as a request's random name, may be any word. */
-export function likenessOf(sample: Reply, other: Reply = sample): IsLike {
+export function likenessOf(sample: Sample, other: Sample = sample): IsLike {
   const words = wordsOf(sample.body);
   const others = wordsOf(other.body);
   const isComparable = other.status === sample.status && others.length === words.length;

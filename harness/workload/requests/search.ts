@@ -6,7 +6,7 @@
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
-import { isStartOf } from "./reply-shape.ts";
+import { isStartOf, likenessOf } from "./reply-shape.ts";
 import type { Read } from "./request.ts";
 import { type Reference, renderBytes } from "./variables.ts";
 
@@ -268,7 +268,8 @@ export class Search {
     if (reply === null) return false;
     if (ABSENT.includes(reply.status)) return true;
     const { absentReplies } = this.#reader.application.habitsOf(this.#read);
-    return (reply.status < 300 || isOpen) && absentReplies.some((isLike) => isLike(reply));
+    if (reply.status >= 300 && !isOpen) return false;
+    return absentReplies.some((samples) => likenessOf(...samples)(reply));
   }
 
   #takeReply({ id, values, reply }: Exchange, body: string): void {

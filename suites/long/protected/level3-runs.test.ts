@@ -1,4 +1,5 @@
 /** Runs of small stacks at Level 3, where no member restarts. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
@@ -32,6 +33,40 @@ function projectOf(t: Test, others: Record<string, object>): string {
     }),
     "server.cjs": SERVER,
     "requests.http": "### write\nPUT http://web/{{id}}\n\n### read\nGET http://web/{{id}}\n",
+  });
+}
+
+/** A key is kept on the disk or in memory, and the server logs where it made each. */
+const KEYS = `const fs = require("node:fs");
+const held = new Set();
+require("node:http").createServer(({ method, url, headers }, reply) => {
+  const [, kind, id] = url.split("/");
+  if (method === "POST") {
+    console.log("made " + kind + (fs.readFileSync("/proc/cmdline").includes("nr_uarts=1") ? " in the VM" : " natively"));
+    if (kind === "stored") fs.writeFileSync("/data/stored", "");
+    else held.add(kind);
+    return reply.end(JSON.stringify({ key: kind }));
+  }
+  if (!held.has(headers.key) && !fs.existsSync("/data/" + headers.key)) return reply.writeHead(404).end();
+  if (method === "PUT") fs.writeFileSync("/data/" + id, id, { flush: true });
+  reply.writeHead(fs.existsSync("/data/" + id) ? 200 : 404).end(fs.existsSync("/data/" + id) ? id : "");
+}).listen(80);`;
+
+for (const [kind, expected] of Object.entries({
+  stored: ["made stored natively"],
+  held: ["made held natively", "made held in the VM"],
+})) {
+  await t.test(`a setup whose result is ${kind} is sent natively`, options, async (t) => {
+    const cwd = projectOf(t, {});
+    const withKey = "http://web/notes/{{id}}\nKey: {{setup.response.body.$.key}}\n";
+    const requests = `### setup\nPOST http://web/${kind}\n\n### write\nPUT ${withKey}\n### read\nGET ${withKey}`;
+    writeFileSync(join(cwd, "server.cjs"), KEYS);
+    writeFileSync(join(cwd, "requests.http"), requests);
+    const { status, out, err } = await inProject(cwd, RUN);
+    t.equal(status, 0, "exit status", { out, err });
+    const made = allText(join(cwd, ".faultline")).match(/made \w+ (natively|in the VM)/g);
+    t.same(new Set(made), new Set(expected));
+    t.equal(err.includes("has not survived"), kind === "held");
   });
 }
 

@@ -22,6 +22,8 @@ export const PLAN = "/tmp/plan";
 export const RUN = "/dev/shm/guest";
 /** Hosts leave the client's login here for the controller. */
 export const LOGIN_FILE = `${STATE}/login.json`;
+/** While the controller keeps this file, the members of a native set-up keep running. */
+export const HOLD_FILE = `${STATE}/hold-set-up`;
 /** In `extra_hosts`, Docker replaces this with its machine's address. A host knows that by this name. */
 export const HOST_GATEWAY = "host-gateway";
 /** The deadline of a boot. Init scripts may load a large dump. */

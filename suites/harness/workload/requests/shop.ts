@@ -70,6 +70,7 @@ interface Setting {
   readonly drainMs?: number | null;
   readonly readyMs?: number;
   readonly earlierSetup?: SetupRecord;
+  readonly precedesRestart?: boolean;
   /** Stands for a fresh copy of the system. */
   readonly copy?: Shop;
   /** The clock jumps over each pause of the load. */
@@ -82,7 +83,7 @@ interface Setting {
 
 /** The load after its proof. */
 export async function proved(t: Test, shop: Shop, text: string, setting: Setting = {}) {
-  const { copy, redact = String } = setting;
+  const { copy, redact = String, skipsPauses = false } = setting;
   const startCopy = async () => {
     const port = await (copy ?? shop).listen(t);
     return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
@@ -95,7 +96,10 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
   const inOtherProcess = () => {
     const earlierSetup = JSON.parse(JSON.stringify(setupSentTo(shop))) as SetupRecord;
     const unknown = { ...target, deployment: { identity: {} } };
-    return startRun(t, parseRequestFile(text, "/a.http", { PASSWORD }), unknown, { earlierSetup });
+    return startRun(t, parseRequestFile(text, "/a.http", { PASSWORD }), unknown, {
+      earlierSetup,
+      skipsPauses,
+    });
   };
   return { ...(await nextRun()), nextRun, inOtherProcess };
 }
@@ -112,7 +116,8 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const own = { options, earlierSetup, warmsEmulator: emulatedMs !== undefined };
+  const { precedesRestart = false } = setting;
+  const own = { options, earlierSetup, precedesRestart, warmsEmulator: emulatedMs !== undefined };
   const load = new RequestLoad(file, { clock, target, recorder, ...own });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());

@@ -1,0 +1,94 @@
+/** A setup and a proof that were sent natively, before the application restarted in its VM. */
+import t from "tap";
+import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { unverifiableIn } from "../../../../harness/workload/requests/setup-record.ts";
+import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Shop, shopWith } from "./shop.ts";
+
+const BEFORE = { precedesRestart: true, skipsPauses: true };
+const create = (what: string) => `# @name ${what}\nPOST http://cluster/${what}\n###\n`;
+const KEYS = "A: {{user.response.body.$.key}} {{basket.response.body.$.key}}";
+const fileWith = (read: string) => create("user") + create("basket") + fileOf(read, KEYS);
+
+/** It makes each thing once, and takes no order without both. */
+function strictShop(refusal: number) {
+  const things = new Set<string>();
+  const shop: Shop = shopWith(({ line }, usual) => {
+    const thing = /^POST \/(user|basket)$/.exec(line)?.[1];
+    if (thing === undefined) return things.size === 2 ? usual() : [404];
+    if (things.has(thing)) return [refusal];
+    things.add(thing);
+    return [201, { key: `key-of-${thing}` }];
+  });
+  const linesSince = (count: number) => shop.seen.slice(count).map(({ line }) => line);
+  return { shop, things, linesSince };
+}
+
+await t.test("what has survived is confirmed by one write and one read", async (t) => {
+  const { shop, linesSince } = strictShop(409);
+  const native = await proved(t, shop, fileWith("/orders"), BEFORE);
+  t.ok(shop.orders.length > 100, "the listing had its burst");
+  const count = shop.seen.length;
+  const load = await native.inOtherProcess();
+  t.same(linesSince(count), ["POST /orders", "GET /orders"]);
+  await load.write(3);
+  shop.orders.pop();
+  t.match(await load.judge(), { lost: 1, durability: /^fail/ });
+});
+
+for (const refusal of [409, 500]) {
+  await t.test(`what was lost is made again, and a ${refusal} keeps the rest`, async (t) => {
+    const { shop, things, linesSince } = strictShop(refusal);
+    const native = await proved(t, shop, fileWith(BY_NUMBER), BEFORE);
+    things.delete("basket");
+    const count = shop.seen.length;
+    const load = await native.inOtherProcess();
+    t.match(load.progress.join("\n"), /has not survived/);
+    const setup = linesSince(count).filter((line) => !line.includes("/orders"));
+    t.same(setup, ["POST /user", "POST /basket"]);
+    await load.write(3);
+    t.equal(shop.seen.at(-1)?.headers["a"], "key-of-user key-of-basket");
+    t.match(await load.judge(), { lost: 0, durability: /^pass/ });
+  });
+}
+
+await t.test("an application that the restart has broken is reported", async (t) => {
+  const { shop } = strictShop(409);
+  const native = await proved(t, shop, fileWith(BY_NUMBER), BEFORE);
+  const { handle } = shop;
+  shop.handle = (request, usual) =>
+    request.line.startsWith("GET") ? [404] : handle(request, usual);
+  await t.rejects(native.inOtherProcess(), { code: "BAD_REQUESTS", message: /did not find/ });
+});
+
+await t.test("what the proof has learnt carries over", async (t) => {
+  const shop: Shop = shopWith(({ line }, usual) =>
+    line === "GET /orders"
+      ? [200, [...shop.orders, ...shop.orders].map((item) => ({ item }))]
+      : usual(),
+  );
+  const load = await (await proved(t, shop, fileOf("/orders"), BEFORE)).inOtherProcess();
+  await load.write(3);
+  t.match(await load.judge(), { lost: 0, duplicates: /^pass/ }, "two rows are one write");
+});
+
+await t.test("a login that the restart has ended excuses no later loss", async (t) => {
+  let session = 1;
+  const shop: Shop = shopWith(({ line, headers }, usual) => {
+    if (line === "POST /login") return [200, "", { "set-cookie": `session=${session}` }];
+    return headers.cookie === `session=${session}` ? usual() : [401];
+  });
+  const native = await proved(t, shop, LOGIN + fileOf("/orders"), { precedesRestart: true });
+  session += 1;
+  const load = await native.inOtherProcess();
+  await load.write(3);
+  shop.orders = [];
+  t.match(await load.judge(), { lost: 3, durability: /^fail/ });
+});
+
+await t.test("only a setup whose loss would show may be sent before a restart", async (t) => {
+  const unverifiableAt = (text: string) =>
+    unverifiableIn(parseRequestFile(text, "/a.http", { PASSWORD }))?.at;
+  t.equal(unverifiableAt(fileOf("/orders")), undefined);
+  t.equal(unverifiableAt(LOGIN + fileWith("/orders")), undefined);
+  t.match(unverifiableAt(create("setup-mode") + fileWith("/orders")), /a\.http:2$/);
+});
