@@ -100,9 +100,9 @@ export interface CopySource extends Pick<MachineCopy, "registers" | "nic"> {
   fillMemory(memory: Uint8Array): void;
 }
 
-/** Reads what `partsOf` gave. */
+/** Reads what `partsOf` gave. The blocks are views of the parts, so the machine will change those. */
 export function readParts(parts: readonly Uint8Array[]): CopySource {
-  const fill = createFiller(parts);
+  const { fill, view } = createReader(parts);
   const word = (): number => new DataView(fill(new Uint8Array(4)).buffer).getUint32(0, true);
   const text = Buffer.from(fill(new Uint8Array(word())));
   // The cast is safe: `piecesOf` wrote exactly this.
@@ -119,7 +119,7 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
   };
   const blocks: BootBlock[] = [];
   for (let [volume, lba] = [word(), word()]; volume !== NO_VOLUME; [volume, lba] = [word(), word()])
-    blocks.push({ volume, lba, data: fill(new Uint8Array(BLOCK_SIZE)) });
+    blocks.push({ volume, lba, data: view(BLOCK_SIZE) });
   return {
     registers,
     nic,
@@ -135,27 +135,38 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
   };
 }
 
-/** Fills one target after the other from the parts, as one stream. */
-function createFiller(
-  parts: readonly Uint8Array[],
-): <Target extends Uint8Array>(target: Target) => Target {
+interface PartReader {
+  readonly fill: (target: Uint8Array) => Uint8Array;
+  /** Copies only bytes that lie in two parts. */
+  readonly view: (length: number) => Uint8Array;
+}
+
+/** Reads the parts as one stream. */
+function createReader(parts: readonly Uint8Array[]): PartReader {
   let index = 0;
   let at = 0;
-  return (target) => {
+  const takeUpTo = (length: number): Uint8Array => {
+    const part = parts[index];
+    invariant(part !== undefined, "a machine's copy is whole");
+    const fitting = part.subarray(at, at + length);
+    at += fitting.length;
+    if (at === part.length) {
+      index += 1;
+      at = 0;
+    }
+    return fitting;
+  };
+  const fill = (target: Uint8Array): Uint8Array => {
     for (let filled = 0; filled < target.length; ) {
-      const part = parts[index];
-      invariant(part !== undefined, "a machine's copy is whole");
-      const fitting = part.subarray(at, at + target.length - filled);
+      const fitting = takeUpTo(target.length - filled);
       target.set(fitting, filled);
       filled += fitting.length;
-      at += fitting.length;
-      if (at === part.length) {
-        index = index + 1;
-        at = 0;
-      }
     }
     return target;
   };
+  const view = (length: number): Uint8Array =>
+    at + length <= (parts[index]?.length ?? 0) ? takeUpTo(length) : fill(new Uint8Array(length));
+  return { fill, view };
 }
 
 function* pagesOf(memory: Uint8Array): Generator<Uint8Array, void> {

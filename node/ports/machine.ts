@@ -47,7 +47,7 @@ export interface MachineFactory {
   start(blocks: readonly BootBlock[]): Machine;
   /**
    * @param parts everything that `readFrozen` returned, in order. The snapshot must come from the
-   *   same guest and specification.
+   *   same guest and specification. The machine keeps the parts, and writes to them.
    */
   restore(parts: readonly Uint8Array[]): {
     readonly machine: Machine;

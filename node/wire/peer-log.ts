@@ -284,7 +284,8 @@ export function parseMachinePart(frame: Buffer): Parsed<PeerFrame> {
   if (length > PART_BYTES_MAX) return refuse(`${length} bytes in one part`);
   const head = headOf(frame, PART.vm);
   if (!head.ok) return head;
-  const bytes = viewOf(frame, partAt, length);
+  // A buffer of its own can move to the machine's thread, where a view would be copied twice more.
+  const bytes = ownBytes(frame, partAt, partAt + length);
   const body = { kind: "machine-part", bytes, isLast: flags === IS_LAST } as const;
   return { ok: true, value: { body, ...head.value } };
 }

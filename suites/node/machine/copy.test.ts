@@ -14,6 +14,7 @@ import type {
   MachineOutput,
   MachineResult,
 } from "../../../node/core/machine/entry.ts";
+import { readParts } from "../../../node/machine/copy-parts.ts";
 import { createMachineFactory } from "../../../node/machine/machine.ts";
 import type { Machine, MachineFactory } from "../../../node/ports/machine.ts";
 import { chanceFrom, play, type Store } from "./lives.ts";
@@ -205,6 +206,20 @@ await t.test(
     t.equal(KV.restore(readAll(machine)).machine.digest(), digest);
   },
 );
+
+await t.test("a restore keeps the blocks in the parts, and makes no second copy", async (t) => {
+  const { rig, machine } = listen(KV, 1, () => undefined);
+  rig.open(1);
+  for (let key = 0; key < 20; key += 1) rig.ask(1, `SET ${key} ${"x".repeat(20_000)}\r\n`);
+  machine.freeze();
+  const parts = readAll(machine);
+  const buffers = new Set(parts.map(({ buffer }) => buffer));
+  const { blocks } = readParts(parts);
+  const copied = blocks.filter(({ data }) => !buffers.has(data.buffer));
+  t.ok(blocks.length > 90, `${blocks.length} blocks`);
+  t.equal(copied.length, 1, "only the one that lies in two parts");
+  t.equal(KV.restore(parts).machine.digest(), machine.digest());
+});
 
 await t.test("checksums do not depend on batching, and show any difference", async (t) => {
   const { rig, take } = listen(KV, 1, () => undefined);

@@ -2,7 +2,7 @@
  * SIGKILL after SIGKILL in one cluster that lives on under the reference workload: the active host,
  * the standby, and again; each returns and the pair is whole before the next one dies. The clients
  * delete what they have read back in the fault-free (`calm`) period between two kills, so the
- * guest's keys are bounded.
+ * guest's keys are bounded. They need about a hundred kills to reach that bound.
  */
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
