@@ -94,13 +94,14 @@ function accepts({ address: host, port }: Address): Promise<boolean> {
 }
 
 const calls: WorkerCalls<PointJob, PointResult> = {
-  run: (plan, { commit, replay, isGuestLast }) =>
-    runScenario(plan, {
-      startBed: bedStarter("compose", {
-        env,
-        startApplication,
-        loadOfGuest: isGuestLast ? plan.workload.spec : undefined,
-      }),
+  async run(plan, { commit, replay, maySendNatively }) {
+    const setup = { isNative: false };
+    const onSend = (): void => {
+      setup.isNative = true;
+    };
+    const loadOfGuest = maySendNatively ? { ...plan.workload.spec, onSend } : undefined;
+    const outcome = await runScenario(plan, {
+      startBed: bedStarter("compose", { env, startApplication, loadOfGuest }),
       runRoot: STATE,
       startedAt: new Date(),
       commit,
@@ -108,7 +109,12 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       replayOf: () => replay,
       onProgress,
       signal,
-    }),
+    });
+    const hasBegun = running
+      ?.events()
+      .some(({ what }) => what === "no-baseline" || what === "fault");
+    return { ...outcome, isSetupInDoubt: setup.isNative && hasBegun !== true };
+  },
   measure(job) {
     const context = { env, signal, onProgress, startApplication };
     return runPoint(job, RUN_FOLDER, context);

@@ -6,6 +6,7 @@ import { guestHostOf } from "../../harness/check/events.ts";
 import { digestOfLog } from "../../harness/check/quotes.ts";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { hideSecrets } from "../../harness/support/secrets.ts";
 
 const POLL_MS = 50;
 
@@ -32,7 +33,7 @@ export class GuestLogs {
   /** Reports `guest-log` for each host whose guest has logged something. */
   report(): void {
     for (const [host, offset] of this.#offsets) {
-      const digest = digestOfLog(stripVTControlCharacters(this.#read(host, offset)));
+      const digest = digestOfLog(hideSecrets(stripVTControlCharacters(this.#read(host, offset))));
       if (digest !== null) this.#rig.report("guest-log", { host, ...digest });
     }
   }

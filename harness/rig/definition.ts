@@ -272,8 +272,10 @@ export interface StartContext {
   readonly spare?: Spare | undefined;
   /** Called once a native guest serves. The start waits for it. */
   readonly startApplication?: ((rig: Rig) => Promise<void>) | undefined;
-  /** The run's load, if it needs no service that starts after the guest. */
-  readonly loadOfGuest?: Pick<WorkloadSpec, "workload" | "options"> | undefined;
+  /** A load that may begin in the guest's native set-up, and is told if it does. */
+  readonly loadOfGuest?:
+    | (Pick<WorkloadSpec, "workload" | "options"> & { onSend(): void })
+    | undefined;
   /** The cluster number to try first. It decides the addresses. */
   readonly number?: number | undefined;
 }

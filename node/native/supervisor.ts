@@ -60,6 +60,8 @@ const OUT_OF_MEMORY = "the VM ran out of memory. Raise the option memoryMB";
 const MIB = 1_024 * 1_024;
 
 export class Supervisor {
+  /** False while the output may hold a secret that this host does not know, such as a new token. */
+  isOutputQuotable = true;
   readonly #options: SupervisorOptions;
   readonly #log: ProgramLog;
   readonly #ending = new AbortController();
@@ -200,7 +202,7 @@ export class Supervisor {
       this.fail(this.#whyLate(), "timeout");
     else if (now - this.#reportedAtMs >= REPORT_MS[pace]) {
       this.#reportedAtMs = now;
-      const line = this.#log.lastLine;
+      const line = this.isOutputQuotable ? this.#log.lastLine : "";
       const progress = { phase: this.#phase, elapsedMs: now, idleMs, writtenMiB, line };
       const awaitsPort = this.#phase === "starting" && !this.#isImage;
       const waitsFor = awaitsPort ? this.#options.waitsFor?.() : undefined;

@@ -50,6 +50,7 @@ export class ComposeBoot {
     });
     this.#members = new Members(this.#report);
     this.#supervisor.takeOutput("faultline: the members are set up, and now start in the VM");
+    this.#supervisor.isOutputQuotable = true;
   }
 
   /** Takes a report from the VM. */
@@ -78,7 +79,9 @@ export class ComposeBoot {
   async #hold(signal: AbortSignal): Promise<void> {
     const { holdFile } = this.#file;
     const isHeld = (): boolean => !signal.aborted && holdFile !== undefined && existsSync(holdFile);
-    if (isHeld()) this.#report("guest-held", {});
+    if (!isHeld()) return;
+    this.#supervisor.isOutputQuotable = false;
+    this.#report("guest-held", {});
     while (isHeld()) await setTimeout(HOLD_POLL_MS);
   }
 

@@ -29,11 +29,16 @@ export type PlainMethod =
   | "finish"
   | "close";
 
+export interface RemoteOutcome extends RunOutcome {
+  /** The setup was sent natively, and the run ended before its load had begun. */
+  readonly isSetupInDoubt?: boolean;
+}
+
 interface RunDetails {
   readonly commit: string;
   readonly replay: string;
-  /** No service of the application starts after the guest. */
-  readonly isGuestLast: boolean;
+  /** At Level 3, the first requests may go to the guest's native set-up. */
+  readonly maySendNatively: boolean;
 }
 
 /**
@@ -41,7 +46,7 @@ interface RunDetails {
  * sweep, or a cluster for a test suite.
  */
 export interface WorkerCalls<PointJob = never, PointResult = unknown> {
-  run(plan: Plan, by: RunDetails): Promise<RunOutcome>;
+  run(plan: Plan, by: RunDetails): Promise<RemoteOutcome>;
   measure(job: PointJob): Promise<PointResult>;
   open(options: ClusterOptions): Promise<Cluster["clients"]>;
   call(method: PlainMethod, args: readonly unknown[]): Promise<unknown>;

@@ -2,6 +2,7 @@
  * Runs a plan under Docker Compose (`--bed compose`). A worker in the controller container performs
  * the run, and its record is then copied to the local run folder.
  */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
@@ -9,14 +10,37 @@ import { writeDocument } from "../../../harness/record/writer.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
 import type { ProjectContext } from "./deploy.ts";
+import type { RemoteOutcome } from "./protocol.ts";
 import { startSession } from "./session.ts";
 
-/** As `runScenario`. */
+/** The request files that have failed after a native setup. Later runs send them only to the VM. */
+const keptForVm = new Set<string>();
+
+/**
+ * As `runScenario`. A setup that was sent natively may not survive the start of the VM, and may not
+ * be repeatable. Only a run on new volumes then shows whether the requests are wrong.
+ */
 export async function runInCompose(
   plan: Plan,
   options: RunOptions,
   env: ProjectContext["env"],
 ): Promise<RunOutcome> {
+  const { isSetupInDoubt, ...outcome } = await runOnce(plan, options, env);
+  const { broken } = outcome.verdict;
+  const isOfRequests = broken?.code === "BAD_REQUESTS" || broken?.code === "WORKLOAD_FAILED";
+  if (!isOfRequests || isSetupInDoubt !== true || options.signal?.aborted === true) return outcome;
+  options.onProgress(`warning: ${broken.message.split("\n")[0]}`);
+  options.onProgress("starting again, to send the setup only to the VM");
+  keptForVm.add(plan.workload.name);
+  rmSync(outcome.folder, { recursive: true });
+  return runOnce(plan, options, env);
+}
+
+async function runOnce(
+  plan: Plan,
+  options: RunOptions,
+  env: ProjectContext["env"],
+): Promise<RemoteOutcome> {
   const { runRoot: root, startedAt, commit, onProgress, signal } = options;
   let folder: string | undefined;
   let verdict: VerdictDocument | undefined;
@@ -32,7 +56,7 @@ export async function runInCompose(
       const outcome = await session.worker.run(plan, {
         commit,
         replay: options.replayOf(folder, plan),
-        isGuestLast: session.isGuestLast,
+        maySendNatively: session.isGuestLast && !keptForVm.has(plan.workload.name),
       });
       verdict = withPathsIn(folder, outcome);
       return { ...outcome, verdict, folder };

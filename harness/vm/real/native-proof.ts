@@ -1,13 +1,13 @@
 /**
  * Sends a request file's setup and proof to a compose guest of Level 3 while its members still run
  * natively, where they take a fraction of the time. The host keeps the members running for as long
- * as `HOLD_FILE` exists (node/qemu/compose-boot.ts).
+ * as `HOLD_FILE` exists (node/qemu/compose-boot.ts). If the requests then fail, here or in the VM,
+ * chaos/run/compose/remote-run.ts starts the run again without this step.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { guestAddressOf, HOLD_FILE } from "../../guests/compose/manifest/layout.ts";
 import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
-import { HarnessError } from "../../support/errors.ts";
 import { guestEndpoint } from "../../workload/clients/guest-endpoint.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { traitsOf } from "../../workload/traits.ts";
@@ -16,7 +16,10 @@ import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 
 export interface NativeProof {
-  /** Call it when the members wait on this host. It then releases them. */
+  /**
+   * Call it when the members wait on this host. It then releases them.
+   * @throws HarnessError BAD_REQUESTS, WORKLOAD_FAILED
+   */
   run(host: string, bed: Nodes["bed"]): Promise<void>;
   /** Lets the members stop, now and in any later set-up. Idempotent. */
   release(): void;
@@ -44,17 +47,15 @@ export function holdSetUp(spec: ClusterSpec, options: RealOptions): NativeProof 
         clock: realClock(() => bed.now()),
         target: { ...endpoint, deployment: { identity: bed.real } },
         options: loadOfGuest?.options,
+        timeoutMs: client.application?.startMs,
         precedesRestart: true,
       });
       const close = (): void => load.close();
       signal?.addEventListener("abort", close);
       onProgress?.("testing the requests natively");
+      loadOfGuest?.onSend();
       try {
         await load.prove(READY_MS, onProgress);
-      } catch (error: unknown) {
-        if (!(error instanceof HarnessError)) throw error;
-        // The VM's test decides. It waits longer, and for all the members.
-        onProgress?.(`warning: ${error.message.split("\n")[0]}; trying again in the VM`);
       } finally {
         signal?.removeEventListener("abort", close);
         close();

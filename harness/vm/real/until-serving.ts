@@ -19,6 +19,7 @@ import type { RunEvent } from "../../record/types.ts";
 import type { ClusterSpec, Rig } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { escapeControls } from "../../support/input/escape.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 import type { NativeProof } from "./native-proof.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
@@ -108,7 +109,7 @@ function describeProgress(
   const port = waitsFor === undefined ? "" : `, ${waitsFor}`;
   const steps: Record<string, string> = { booting, copying: `setting up ${program.name} natively` };
   const step = `${steps[phase ?? ""] ?? starting}${port}${idle}`;
-  return line === "" ? step : `${step}: ${escapeControls(line)}`;
+  return line === "" ? step : `${step}: ${escapeControls(hideSecrets(line))}`;
 }
 
 function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): HarnessError {

@@ -16,7 +16,7 @@ import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
 import { formTargetOf, isLoginPage, locationsLike } from "./redirects.ts";
 import { type Read, type Request, renderMessage } from "./request.ts";
-import { isRefusedRepeat, recording, type Sender, type SetupRecord } from "./setup-record.ts";
+import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
 
@@ -103,8 +103,8 @@ export class Application {
       drawn.map(([part, value], index) => [part, earlier?.drawn[index] ?? value]),
     );
     this.setupRecord = { id: earlier?.id ?? nextId(), drawn: [...values.values()], replies: [] };
-    this.#earlier = structuredClone(earlier);
-    this.lessons = this.#earlier?.restart?.lessons ?? noLessons(file.reads);
+    this.#earlier = earlier;
+    this.lessons = earlier?.lessons ?? noLessons(file.reads);
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -214,7 +214,9 @@ export class Application {
       // A form's token may be valid for one attempt only, so a GET is sent again.
       if (this.#done.has(request) && request.method !== "GET") continue;
       const cookies = session.jar.summary();
-      const { exchange, replies } = await this.#sendOrReplay(via, request, index);
+      const replies: HttpReply[] = [];
+      const sender = recording(via, replies, this.#earlier?.replies[index]);
+      const exchange = await this.#sendStep(sender, request, session);
       if (exchange.failure !== null || exchange.missing !== undefined) return exchange;
       for (const [part, value] of exchange.picked) session.values.set(part, value);
       if (session.jar.summary() !== cookies || isLogin(request, this.#credentials))
@@ -223,24 +225,6 @@ export class Application {
       this.setupRecord.replies[index] = replies;
     }
     return null;
-  }
-
-  async #sendOrReplay(
-    via: Sender,
-    request: Request,
-    index: number,
-  ): Promise<{ readonly exchange: Exchange; readonly replies: HttpReply[] }> {
-    const { replies: all = [], restart } = this.#earlier ?? {};
-    const earlier = all[index];
-    const replies: HttpReply[] = [];
-    const send = (replayed?: HttpReply[]): Promise<Exchange> => {
-      replies.length = 0;
-      return this.#sendStep(recording(via, replies, replayed), request, this.#session);
-    };
-    const isInDoubt = restart !== undefined && restart.lessons === undefined;
-    const exchange = await send(isInDoubt ? undefined : earlier);
-    const hasSurvived = isInDoubt && earlier !== undefined && isRefusedRepeat(exchange);
-    return { exchange: hasSurvived ? await send(earlier) : exchange, replies };
   }
 
   async #sendLogin(via: HttpSender): Promise<null> {

@@ -8,7 +8,6 @@
  */
 import type { Micros } from "../../record/types.ts";
 import type { Clock, Endpoint } from "../../rig/connection.ts";
-import { HarnessError } from "../../support/errors.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import type { Choice, KeyValueChoice } from "../choice.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
@@ -56,7 +55,7 @@ export interface RequestSetting {
 
 /** State that later runs reuse if they get the same deployment: the same servers and data. */
 interface Known {
-  application: Application;
+  readonly application: Application;
   isProven: boolean;
   readonly precedesRestart: boolean;
 }
@@ -70,16 +69,16 @@ export function setupSentTo(identity: object): SetupRecord | undefined {
   const { setupRecord, lessons, reads, file } = known.application;
   // A read that was left out may need more time than it had.
   const isWhole = known.isProven && reads.length === file.reads.length;
-  return { ...setupRecord, restart: isWhole ? { lessons } : {} };
+  return isWhole ? { ...setupRecord, lessons } : setupRecord;
 }
 
 export class RequestLoad {
   readonly #setting: RequestSetting;
   readonly #known: Known;
-  #reader: Reader;
+  readonly #reader: Reader;
   readonly #drainMs: number;
   readonly #listKey: string;
-  #writer: Writer;
+  readonly #writer: Writer;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
   #renewalsBefore = 0;
@@ -92,7 +91,8 @@ export class RequestLoad {
   #isClosed = false;
 
   constructor(file: RequestFile, setting: RequestSetting) {
-    const { target, prefix = "", options, earlierSetup, precedesRestart = false } = setting;
+    const { target, prefix = "", options, clock, recorder } = setting;
+    const { earlierSetup, precedesRestart = false } = setting;
     const identity = target.deployment?.identity ?? this;
     const known = knownByDeployment.get(identity);
     this.#setting = setting;
@@ -104,12 +104,7 @@ export class RequestLoad {
     this.#drainMs = Number(options?.["drainMs"] ?? DRAIN_MS);
     this.#listKey = `${prefix}writes`;
     this.#reader = this.#readerOf(this.#known.application, target);
-    this.#writer = this.#newWriter();
-  }
-
-  #newWriter(): Writer {
-    const { clock, target, recorder, warmsEmulator } = this.#setting;
-    return new Writer({
+    this.#writer = new Writer({
       reader: this.#reader,
       clock,
       target,
@@ -117,7 +112,7 @@ export class RequestLoad {
       choiceOf: (id) => this.#choiceOf(id),
       onAcknowledged: () => {
         // Under an emulator, a read must not add to the writes that wait.
-        if (warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
+        if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();
       },
     });
@@ -135,12 +130,14 @@ export class RequestLoad {
    */
   async prove(readyMs: number, onProgress?: (line: string) => void): Promise<void> {
     const known = this.#known;
-    const { target, warmsEmulator } = this.#setting;
+    const { target, warmsEmulator, earlierSetup } = this.#setting;
     this.#readyMs = readyMs;
+    // A cold emulator may need a minute for a login, and a setup may not be repeatable.
+    const reader =
+      warmsEmulator === true ? this.#readerOf(known.application, target, readyMs) : this.#reader;
+    const firstTest = earlierSetup?.lessons === undefined ? prove : confirm;
     try {
-      if (known.isProven) await firstWrite(this.#firstReader(), readyMs, onProgress);
-      else if (!(await this.#hasProofSurvived(onProgress)))
-        await prove(this.#firstReader(), readyMs, onProgress);
+      await (known.isProven ? firstWrite : firstTest)(reader, readyMs, onProgress);
       known.isProven = true;
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
@@ -153,31 +150,6 @@ export class RequestLoad {
       const watcher = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(watcher, read));
     }
-  }
-
-  /** A cold emulator may need a minute for a login, and a setup may not be repeatable. */
-  #firstReader(): Reader {
-    const { target, warmsEmulator } = this.#setting;
-    if (warmsEmulator !== true) return this.#reader;
-    return this.#readerOf(this.#known.application, target, this.#readyMs);
-  }
-
-  /** Whether a proof from before a restart still holds. If it fails, the load starts afresh. */
-  async #hasProofSurvived(onProgress?: (line: string) => void): Promise<boolean> {
-    const { earlierSetup, target } = this.#setting;
-    if (earlierSetup?.restart?.lessons === undefined) return false;
-    try {
-      await confirm(this.#firstReader(), onProgress);
-      return true;
-    } catch (error: unknown) {
-      if (!(error instanceof HarnessError) || this.#isClosed) throw error;
-    }
-    onProgress?.("the setup has not survived the start of the VM, so it is sent again");
-    const { file } = this.#known.application;
-    this.#known.application = new Application(file, { ...earlierSetup, restart: {} });
-    this.#reader = this.#readerOf(this.#known.application, target);
-    this.#writer = this.#newWriter();
-    return false;
   }
 
   /** The probe's next operation. */

@@ -23,12 +23,17 @@ export function showsExpiredLogin({ status, body }: HttpReply): boolean {
   return EXPIRED_STATUSES.includes(status) || (status >= 300 && status < 400);
 }
 
-/** It goes to a login page or sends a password. */
-function looksLikeLogin({ block, url, body }: Request): boolean {
-  return (
-    isLoginPage(`${nameOf(block)} ${render(url, 0, new Map())}`) ||
-    PASSWORD.test(render(body, 0, new Map()))
-  );
+const goesToLoginPage = ({ block, url }: Request): boolean =>
+  isLoginPage(`${nameOf(block)} ${render(url, 0, new Map())}`);
+const sendsPassword = ({ body }: Request): boolean => PASSWORD.test(render(body, 0, new Map()));
+
+function looksLikeLogin(request: Request): boolean {
+  return goesToLoginPage(request) || sendsPassword(request);
+}
+
+/** A registration or a change of settings may have one of the two signs. */
+export function sendsPasswordToLoginPage(request: Request): boolean {
+  return goesToLoginPage(request) && sendsPassword(request);
 }
 
 /**

@@ -84,11 +84,22 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
  * Tests that a setup and a proof still hold after a restart of the application.
  * @throws HarnessError as `firstWrite` does
  */
-export async function confirm(reader: Reader, onProgress?: Progress): Promise<void> {
+export async function confirm(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+): Promise<void> {
+  const { application, via, lagMs } = reader;
   onProgress?.("sending a write and its reads to the cold VM");
-  const write = await firstWrite(reader, reader.lagMs);
+  // A refusal is a sign of a lost setup here, so it does not get the time of a start.
+  const write = await firstWrite(reader, lagMs).catch(async (error: unknown) => {
+    if (!(error instanceof HarnessError)) throw error;
+    if (error.code === "WORKLOAD_FAILED") return firstWrite(reader, readyMs, onProgress);
+    await application.renewLogin(via);
+    return firstWrite(reader, 0);
+  });
   if (write === null) return;
-  for (const read of reader.application.reads) await findWrite(reader, read, write, reader.lagMs);
+  for (const read of application.reads) await findWrite(reader, read, write, readyMs);
   await sendCutWrite(reader);
 }
 

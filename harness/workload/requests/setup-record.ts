@@ -4,10 +4,10 @@
  *
  * At Level 3 the application restarts between the two, and loses what it kept only in memory.
  */
-import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import type { HttpReply, HttpSender } from "../clients/http.ts";
 import type { RequestFile } from "./file.ts";
 import type { Lessons } from "./lessons.ts";
-import { isLogin } from "./login.ts";
+import { sendsPasswordToLoginPage } from "./login.ts";
 import type { Request } from "./request.ts";
 
 export type Sender = Pick<HttpSender, "send">;
@@ -19,24 +19,8 @@ export interface SetupRecord {
   readonly drawn: readonly string[];
   /** For each request of the setup: its reply, after those that redirected it. */
   readonly replies: HttpReply[][];
-  /**
-   * Present if the application has restarted since. With `lessons`, a write and its reads must show
-   * that the setup has survived. Without them the setup is sent again, and an earlier reply only
-   * stands in for a refusal.
-   */
-  readonly restart?: { readonly lessons?: Lessons } | undefined;
-}
-
-/** A proxy replies with these while its application starts. */
-const UNAVAILABLE = [404, 502, 503, 504];
-
-/** Whether the application has refused to do something twice. Some report that with a 500. */
-export function isRefusedRepeat(exchange: {
-  readonly reply: HttpReply | null;
-  readonly failure: HttpFailure | null;
-}): boolean {
-  const { reply, failure } = exchange;
-  return failure !== null && reply !== null && !UNAVAILABLE.includes(reply.status);
+  /** Of a proof before a restart. A write and its reads must show that the setup has survived. */
+  readonly lessons?: Lessons | undefined;
 }
 
 /**
@@ -48,7 +32,9 @@ export function unverifiableIn({ setup, writes, reads }: RequestFile): Request |
   const sources = parts.flatMap((part) => ("source" in part ? part.source : []));
   return setup.find(
     (request) =>
-      request.method !== "GET" && !sources.includes(request.block) && !isLogin(request, new Set()),
+      request.method !== "GET" &&
+      !sources.includes(request.block) &&
+      !sendsPasswordToLoginPage(request),
   );
 }
 

@@ -43,9 +43,10 @@ require("node:http").createServer(({ method, url, headers }, reply) => {
   const [, kind, id] = url.split("/");
   if (method === "POST") {
     console.log("made " + kind + (fs.readFileSync("/proc/cmdline").includes("nr_uarts=1") ? " in the VM" : " natively"));
-    if (kind === "stored") fs.writeFileSync("/data/stored", "");
-    else held.add(kind);
-    return reply.end(JSON.stringify({ key: kind }));
+    const key = require("node:crypto").randomUUID();
+    if (kind === "stored") fs.writeFileSync("/data/" + key, "");
+    else held.add(key);
+    return reply.end(JSON.stringify({ id: key }));
   }
   if (!held.has(headers.key) && !fs.existsSync("/data/" + headers.key)) return reply.writeHead(404).end();
   if (method === "PUT") fs.writeFileSync("/data/" + id, id, { flush: true });
@@ -54,11 +55,11 @@ require("node:http").createServer(({ method, url, headers }, reply) => {
 
 for (const [kind, expected] of Object.entries({
   stored: ["made stored natively"],
-  held: ["made held natively", "made held in the VM"],
+  held: ["made held in the VM"],
 })) {
-  await t.test(`a setup whose result is ${kind} is sent natively`, options, async (t) => {
+  await t.test(`a setup whose result is ${kind} counts once`, options, async (t) => {
     const cwd = projectOf(t, {});
-    const withKey = "http://web/notes/{{id}}\nKey: {{setup.response.body.$.key}}\n";
+    const withKey = "http://web/notes/{{id}}\nKey: {{setup.response.body.$.id}}\n";
     const requests = `### setup\nPOST http://web/${kind}\n\n### write\nPUT ${withKey}\n### read\nGET ${withKey}`;
     writeFileSync(join(cwd, "server.cjs"), KEYS);
     writeFileSync(join(cwd, "requests.http"), requests);
@@ -66,7 +67,8 @@ for (const [kind, expected] of Object.entries({
     t.equal(status, 0, "exit status", { out, err });
     const made = allText(join(cwd, ".faultline")).match(/made \w+ (natively|in the VM)/g);
     t.same(new Set(made), new Set(expected));
-    t.equal(err.includes("has not survived"), kind === "held");
+    t.match(err, "testing the requests natively");
+    t.equal(err.includes("starting again"), kind === "held");
   });
 }
 

@@ -40,10 +40,14 @@ until_ready() {
     for name in $members; do
       . "$plan/members/$name/settings"
       await "$name/started"
-      tell_host "awaits - the health check of $name"
-      [ "$is_first_check_awaited" = no ] || await "$name/checked"
-      tell_host "awaits - the job $name to complete"
-      [ "$job" != yes ] || await "$name/ended"
+      if [ "$is_first_check_awaited" != no ]; then
+        tell_host "awaits - the health check of $name"
+        await "$name/checked"
+      fi
+      if [ "$job" = yes ]; then
+        tell_host "awaits - the job $name to complete"
+        await "$name/ended"
+      fi
     done
     for name in $members; do
       . "$plan/members/$name/settings"

@@ -6,25 +6,25 @@ import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Shop, shopWith } from 
 
 const BEFORE = { precedesRestart: true, skipsPauses: true };
 const create = (what: string) => `# @name ${what}\nPOST http://cluster/${what}\n###\n`;
-const KEYS = "A: {{user.response.body.$.key}} {{basket.response.body.$.key}}";
+const KEYS = "A: {{user.response.body.$.id}} {{basket.response.body.$.id}}";
 const fileWith = (read: string) => create("user") + create("basket") + fileOf(read, KEYS);
 
 /** It makes each thing once, and takes no order without both. */
-function strictShop(refusal: number) {
+function strictShop() {
   const things = new Set<string>();
   const shop: Shop = shopWith(({ line }, usual) => {
     const thing = /^POST \/(user|basket)$/.exec(line)?.[1];
     if (thing === undefined) return things.size === 2 ? usual() : [404];
-    if (things.has(thing)) return [refusal];
+    if (things.has(thing)) return [409];
     things.add(thing);
-    return [201, { key: `key-of-${thing}` }];
+    return [201, { id: `id-of-${thing}` }];
   });
   const linesSince = (count: number) => shop.seen.slice(count).map(({ line }) => line);
   return { shop, things, linesSince };
 }
 
 await t.test("what has survived is confirmed by one write and one read", async (t) => {
-  const { shop, linesSince } = strictShop(409);
+  const { shop, linesSince } = strictShop();
   const native = await proved(t, shop, fileWith("/orders"), BEFORE);
   t.ok(shop.orders.length > 100, "the listing had its burst");
   const count = shop.seen.length;
@@ -35,24 +35,29 @@ await t.test("what has survived is confirmed by one write and one read", async (
   t.match(await load.judge(), { lost: 1, durability: /^fail/ });
 });
 
-for (const refusal of [409, 500]) {
-  await t.test(`what was lost is made again, and a ${refusal} keeps the rest`, async (t) => {
-    const { shop, things, linesSince } = strictShop(refusal);
-    const native = await proved(t, shop, fileWith(BY_NUMBER), BEFORE);
-    things.delete("basket");
-    const count = shop.seen.length;
-    const load = await native.inOtherProcess();
-    t.match(load.progress.join("\n"), /has not survived/);
-    const setup = linesSince(count).filter((line) => !line.includes("/orders"));
-    t.same(setup, ["POST /user", "POST /basket"]);
-    await load.write(3);
-    t.equal(shop.seen.at(-1)?.headers["a"], "key-of-user key-of-basket");
-    t.match(await load.judge(), { lost: 0, durability: /^pass/ });
-  });
-}
+await t.test("a setup that is gone is reported, and not sent twice", async (t) => {
+  const { shop, things, linesSince } = strictShop();
+  const native = await proved(t, shop, fileWith(BY_NUMBER), BEFORE);
+  things.delete("basket");
+  const count = shop.seen.length;
+  await t.rejects(native.inOtherProcess(), { code: "BAD_REQUESTS" });
+  t.notOk(linesSince(count).includes("POST /basket"));
+});
+
+await t.test("a slow start is not taken for a lost setup", async (t) => {
+  const { shop } = strictShop();
+  const native = await proved(t, shop, fileWith(BY_NUMBER), { ...BEFORE, readyMs: 120_000 });
+  const { handle } = shop;
+  const startsUntil = shop.seen.length + 40;
+  shop.handle = (request, usual) =>
+    shop.seen.length < startsUntil ? [503] : handle(request, usual);
+  const load = await native.inOtherProcess();
+  await load.write(3);
+  t.match(await load.judge(), { lost: 0, durability: /^pass/ });
+});
 
 await t.test("an application that the restart has broken is reported", async (t) => {
-  const { shop } = strictShop(409);
+  const { shop } = strictShop();
   const native = await proved(t, shop, fileWith(BY_NUMBER), BEFORE);
   const { handle } = shop;
   shop.handle = (request, usual) =>
@@ -89,6 +94,8 @@ await t.test("only a setup whose loss would show may be sent before a restart", 
   const unverifiableAt = (text: string) =>
     unverifiableIn(parseRequestFile(text, "/a.http", { PASSWORD }))?.at;
   t.equal(unverifiableAt(fileOf("/orders")), undefined);
-  t.equal(unverifiableAt(LOGIN + fileWith("/orders")), undefined);
+  t.equal(unverifiableAt(LOGIN.replace("{{$", "password={{$") + fileWith("/orders")), undefined);
   t.match(unverifiableAt(create("setup-mode") + fileWith("/orders")), /a\.http:2$/);
+  const setting = '# @name setup\nPOST http://cluster/settings\n\n{"adminPassword":"x"}\n###\n';
+  t.match(unverifiableAt(setting + fileOf("/orders")), /a\.http:2$/, "a password makes no login");
 });

@@ -83,7 +83,7 @@ interface Setting {
 
 /** The load after its proof. */
 export async function proved(t: Test, shop: Shop, text: string, setting: Setting = {}) {
-  const { copy, redact = String, skipsPauses = false } = setting;
+  const { copy, redact = String, skipsPauses = false, readyMs = 0 } = setting;
   const startCopy = async () => {
     const port = await (copy ?? shop).listen(t);
     return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
@@ -99,6 +99,7 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
     return startRun(t, parseRequestFile(text, "/a.http", { PASSWORD }), unknown, {
       earlierSetup,
       skipsPauses,
+      readyMs,
     });
   };
   return { ...(await nextRun()), nextRun, inOtherProcess };
