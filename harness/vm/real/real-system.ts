@@ -7,8 +7,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
+import { limitsOfApplication } from "../../guests/compose/project/application.ts";
 import { pingOf } from "../../guests/ping.ts";
-import { configuredGuestOf } from "../../guests/registry.ts";
+import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
 import { concerns } from "../../record/by-vm.ts";
 import { isEvent } from "../../record/events.ts";
 import type { Client } from "../../rig/client.ts";
@@ -85,7 +86,9 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       };
       const { application } = configuredGuestOf(run.spec).client ?? {};
       const isOfApplication = application !== undefined && traitsOf(spec.workload).replacesProbe;
-      return { ...workload, stop, ...(isOfApplication && { warmUpWithinMs: application.startMs }) };
+      // Under the emulator, the few writes that show steady service may take minutes.
+      const { startMs } = limitsOfApplication(run.spec.options, isCheckpointed(run.spec));
+      return { ...workload, stop, ...(isOfApplication && { warmUpWithinMs: startMs }) };
     },
   };
 }
