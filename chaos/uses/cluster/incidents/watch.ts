@@ -98,6 +98,7 @@ export class IncidentWatch {
     if (this.#ping === undefined)
       this.#track(system, { sites: [], resolutionMs: OBSERVE_EVERY_MS });
     else for (const vm of vms) this.#probe(vm, vms.length, this.#ping);
+    for (const vm of vms) this.#notePlacement(vm, undefined);
     this.#startWrites();
     rig.followDivergence?.((vm, sample) => this.#takePoint(vm, { ...sample, at: rig.now() }));
     const observing = setInterval(() => this.#observe(), OBSERVE_EVERY_MS);
