@@ -3,7 +3,8 @@
  * records a file's size after its data. A machine that was writing back keeps a part. So the ends
  * of the files are read from the page cache before the cut, and a part is put back after it.
  *
- * The part is a prefix that ends at a sector boundary. A file never gets zeros or stale bytes at
+ * The part is a prefix that ends at one of the earlier half of the tail's sector boundaries. A tail
+ * that came back almost whole would hide a missing fsync. A file never gets zeros or stale bytes at
  * its end, which neither ext4 nor XFS would leave by default.
  */
 import { writeFile } from "node:fs/promises";
@@ -45,7 +46,7 @@ export async function tearTail(
     const first = Math.floor(durable / SECTOR_BYTES) + 1;
     const boundaries = Math.ceil(size / SECTOR_BYTES) - first;
     if (durable < from || boundaries < 1) return null;
-    const end = (first + random.below(boundaries)) * SECTOR_BYTES;
+    const end = (first + random.below(Math.ceil(boundaries / 2))) * SECTOR_BYTES;
     const kept = tail.subarray(durable - from, end - from);
     const isAppend = (await readAt(file, from, durable)).equals(tail.subarray(0, durable - from));
     if (!isAppend || kept.every((byte) => byte === 0)) return null;
