@@ -69,7 +69,12 @@ function projectOf(name: string): string | undefined {
   return /^(?:localhost\/)?(faultline-[0-9a-f]{6}-\d+-[0-9a-f]{4})(?:[-_]|$)/.exec(name)?.[1];
 }
 
-/** Removes containers, networks, volumes, images and files. Returns what remains. */
+/**
+ * Removes containers, networks, volumes, images and files. Returns what remains.
+ *
+ * Containers go one at a time. When several leave a network at once, an engine before 28.1 can
+ * miscount the network's endpoints, and then refuses to remove it until the engine restarts.
+ */
 export async function removeProject(project: string, env: Env): Promise<readonly string[]> {
   const isOwn = (name: string): boolean => projectOf(name) === project;
   for (let attempt = 1; ; attempt += 1) {
@@ -81,8 +86,7 @@ export async function removeProject(project: string, env: Env): Promise<readonly
     }
     if (attempt > 1) await sleep(200 * attempt);
     const [removeContainers, ...removeOthers] = KINDS.map(({ remove }, index) => async () => {
-      const names = lists[index]?.filter(isOwn) ?? [];
-      if (names.length > 0) await docker([...remove, ...names], env);
+      for (const name of lists[index]?.filter(isOwn) ?? []) await docker([...remove, name], env);
     });
     await removeContainers?.();
     await Promise.all(removeOthers.map((remove) => remove()));
