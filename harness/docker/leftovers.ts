@@ -106,7 +106,7 @@ export function isAbandoned(project: string): boolean {
   return !isRunning(Number(project.split("-")[2]));
 }
 
-/** Removes the projects of this machine whose process has ended, and returns their names. */
+/** Removes the projects of this machine whose process has ended. Returns those that are gone. */
 export async function removeAbandoned(env: Env): Promise<readonly string[]> {
   const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
   const names = [...lists.flatMap((list) => list ?? []), ...readdirSync(rootOf(env))];
@@ -114,6 +114,10 @@ export async function removeAbandoned(env: Env): Promise<readonly string[]> {
   const abandoned = [...new Set(names.flatMap((name) => projectOf(name) ?? []))].filter(
     (project) => project.startsWith(own) && isAbandoned(project),
   );
-  for (const project of abandoned) await removeProject(project, env);
-  return abandoned;
+  const removed: string[] = [];
+  for (const project of abandoned) {
+    const left = await removeProject(project, env);
+    if (left.length === 0) removed.push(project);
+  }
+  return removed;
 }
