@@ -27,7 +27,11 @@ export function versionsOf(list: List, context: Context): Versions | null {
     (best, read) => (read.elements.length > (best?.elements.length ?? 0) ? read : best),
     null,
   );
-  findLostAppend(list, context);
+  const readBack = reads.findLast(({ by }) => context.operations[by]?.role === "readback");
+  if (readBack !== undefined) {
+    findLostAppend(list, readBack, context);
+    findRolledBackRead(list, readBack, context);
+  }
   const order = longest === null ? [] : orderOf(list, longest, context);
   if (order === null) return null;
   for (const read of reads) {
@@ -87,10 +91,8 @@ function conflictOf({ by, elements, own }: Read, order: readonly Append[]): stri
 }
 
 /** Isolation levels allow stale reads, but a read-back must return every acknowledged append. */
-function findLostAppend({ key, appends, reads }: List, context: Context): void {
+function findLostAppend({ key, appends }: List, read: Read, context: Context): void {
   const { operations } = context;
-  const read = reads.findLast(({ by }) => operations[by]?.role === "readback");
-  if (read === undefined) return;
   const kept = new Set(read.elements);
   for (const { element, by } of appends.values()) {
     const writer = operations[by];
@@ -98,6 +100,23 @@ function findLostAppend({ key, appends, reads }: List, context: Context): void {
     if (writer.end.at >= (operations[read.by]?.invokedAt ?? 0)) continue;
     const why = `without ${element}, which ${nameOf(writer)} had committed`;
     report("lost-append", { key, read, why }, context);
+  }
+}
+
+/** An indeterminate append that the read-back lacks was rolled back, so no read may have seen it. */
+function findRolledBackRead({ key, appends, reads }: List, readBack: Read, context: Context): void {
+  const { operations } = context;
+  const kept = new Set(readBack.elements);
+  const readBackAt = operations[readBack.by]?.invokedAt ?? 0;
+  for (const read of reads) {
+    const end = operations[read.by]?.end;
+    if (end?.kind !== "ok" || end.at >= readBackAt) continue;
+    for (const element of read.elements.filter((it) => !kept.has(it))) {
+      const writer = operations[appends.get(element)?.by ?? -1];
+      if (writer?.end.kind !== "info") continue;
+      const why = `with ${element}, from the indeterminate transaction ${nameOf(writer)}, and the read-back lacks it`;
+      report("G1a", { key, read, why }, context);
+    }
   }
 }
 

@@ -89,6 +89,10 @@ await t.test("a read may be stale, but the read-back holds every committed appen
   t.match(isolated("x+1;x+2;x=1"), { verdict: "pass" });
   t.match(readBack("x+1;x+2;x=1"), { verdict: "fail", why: /without 2, which .* had committed/ });
   t.match(readBack("x+1;?x+2;!x+3;x=1"), { verdict: "pass" });
+  t.match(readBack("x+1;?x+2;x=12;x=1"), { verdict: "fail", why: /^G1a .* with 2, .* read-back/ });
+  t.match(readBack("x+1;?x+2;x=12;x=12"), { verdict: "pass" }, "it was read, and stays");
+  t.match(readBack("x+1;?x+2;?x=12;x=1"), { verdict: "pass" }, "its reader did not commit");
+  t.match(isolated("x+1;?x+2;x=12;x=1"), { verdict: "pass" }, "any other read may be stale");
 });
 
 await t.test("a cycle names its steps; nothing to check is unknown", async (t) => {
