@@ -1,6 +1,6 @@
 /**
  * Expands a plan of one fault into a series of failovers (`--failovers`). The result is an ordinary
- * plan, whose later steps wait for the trigger `recovered` (chaos/run/timeline/series.ts).
+ * plan, whose later steps wait for the trigger `recovered` (chaos/run/steps/series.ts).
  */
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

@@ -10,7 +10,7 @@ import { findWorkload } from "../../harness/workload/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
 import type { Plan } from "../plan/plan.ts";
 import { withInterruptions } from "./failovers.ts";
-import { patienceUs } from "./timeline/spans.ts";
+import { patienceUs } from "./steps/spans.ts";
 import { type Evidence, evidenceOf, type Seen } from "./verdict/evidence.ts";
 import type { Judged } from "./verdict/facts.ts";
 import { judge } from "./verdict/judge.ts";

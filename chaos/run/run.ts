@@ -18,9 +18,9 @@ import { Interrupted } from "./interruptible-rig.ts";
 import { isRandomOnServer } from "./judge-run.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
 import { RunSession } from "./session.ts";
-import type { Injection } from "./timeline/injections.ts";
-import { Search, type SearchLimits } from "./timeline/search.ts";
-import { takeSteps } from "./timeline/timeline.ts";
+import type { Injection } from "./steps/injections.ts";
+import { takeSteps } from "./steps/run-steps.ts";
+import { Search, type SearchLimits } from "./steps/search.ts";
 import { HANDED_OVER } from "./verdict/evidence.ts";
 import { watchGuestFailures } from "./verdict/guest-failures.ts";
 

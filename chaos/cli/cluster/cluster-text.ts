@@ -12,7 +12,7 @@ import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { factText } from "../../../reports/model/fact.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
-import type { FaultView } from "../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../run/steps/by-hand.ts";
 import { AlertNews } from "../../uses/cluster/alerts/news.ts";
 import { lastReportOf } from "../../uses/cluster/alerts/unreachable.ts";
 import { applicationFacts } from "../../uses/cluster/application.ts";

@@ -6,7 +6,7 @@
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../../harness/check/events.ts";
 import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
-import type { TimedStep } from "../../../harness/check/owners/record.ts";
+import type { TimedStep } from "../../../harness/check/timeline/record.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { ProcessExit, SiteName } from "../../../harness/rig/rig.ts";
@@ -14,8 +14,8 @@ import type { Proof } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
-import type { InjectedFault } from "../timeline/injections.ts";
-import type { MissedStep } from "../timeline/timeline.ts";
+import type { InjectedFault } from "../steps/injections.ts";
+import type { MissedStep } from "../steps/run-steps.ts";
 import type { Setup } from "./setup.ts";
 
 /** After this event the user controls the cluster, and nothing counts for the run. */

@@ -19,12 +19,12 @@ import {
   isKeyValue,
   type Operation,
 } from "../../../harness/check/operations.ts";
-import { sharesOfDowntime } from "../../../harness/check/owners/emulator-time.ts";
-import { timelineOf } from "../../../harness/check/owners/owners.ts";
 import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryOptions } from "../../../harness/check/recovery/recovery.ts";
 import type { RunFacts } from "../../../harness/check/registry.ts";
+import { sharesOfDowntime } from "../../../harness/check/timeline/emulator-time.ts";
+import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";

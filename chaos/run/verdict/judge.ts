@@ -6,10 +6,10 @@
 import { markUnchecked } from "../../../harness/check/loss.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
-import { timelineOf } from "../../../harness/check/owners/owners.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
 import { quotesOf } from "../../../harness/check/quotes.ts";
 import { countFalseFailovers } from "../../../harness/check/recovery/false-failovers.ts";
+import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";

@@ -1,6 +1,6 @@
 /** Explains a missed recovery by what a native guest was doing when the wait ended. */
 import { guestHostOf } from "../../../harness/check/events.ts";
-import { type GuestState, guestStateAt } from "../../../harness/check/owners/guest-time.ts";
+import { type GuestState, guestStateAt } from "../../../harness/check/timeline/guest-time.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";

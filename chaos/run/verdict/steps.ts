@@ -13,8 +13,8 @@ import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
 import { isFaultStep, isRequired, nameOfStep } from "../../plan/steps.ts";
-import type { InjectedFault } from "../timeline/injections.ts";
-import type { MissedStep } from "../timeline/timeline.ts";
+import type { InjectedFault } from "../steps/injections.ts";
+import type { MissedStep } from "../steps/run-steps.ts";
 import type { Evidence } from "./evidence.ts";
 import { TO_HIT_A_RESYNC } from "./expectations.ts";
 

@@ -15,7 +15,7 @@ import { describeRun } from "../../../reports/text/results.ts";
 import { profileNamed } from "../../random/draw-plan.ts";
 import { faultKindsOf } from "../../random/system-plan.ts";
 import { isRandomOnServer } from "../../run/judge-run.ts";
-import { WIND_DOWN_MS } from "../../run/timeline/search.ts";
+import { WIND_DOWN_MS } from "../../run/steps/search.ts";
 import { type Campaign, coveragePointsOf, coverageProblems } from "./campaign.ts";
 import { openCampaign } from "./campaign-request.ts";
 import { openJobs } from "./jobs.ts";

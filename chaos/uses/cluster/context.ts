@@ -6,7 +6,7 @@
 import type { GuestDefinition } from "../../../harness/guests/guest.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import type { Level } from "../../plan/system.ts";
-import type { HandFaults } from "../../run/timeline/by-hand.ts";
+import type { HandFaults } from "../../run/steps/by-hand.ts";
 import type { MachineLog } from "./alerts/machine-log.ts";
 import type { IncidentWatch } from "./incidents/watch.ts";
 

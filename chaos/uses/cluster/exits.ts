@@ -12,7 +12,7 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { vmsOfRig } from "../../../harness/vm/vm-view.ts";
-import type { FaultView } from "../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../run/steps/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 
 export interface Exit {

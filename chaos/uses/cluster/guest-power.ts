@@ -3,7 +3,7 @@ import { nameOf } from "../../../harness/check/events.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import type { FaultView } from "../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../run/steps/by-hand.ts";
 import type { ClusterAlert, VmStatus } from "./control/control.ts";
 
 const lastPowerOf = eventFold(

@@ -5,7 +5,7 @@
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import { isServed } from "../../run/timeline/converge.ts";
+import { isServed } from "../../run/steps/converge.ts";
 import { isServing, isUnchecked } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, VmStatus } from "./control/control.ts";

@@ -8,7 +8,7 @@ import * as v from "valibot";
 import { vmName } from "../../../harness/record/by-vm.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { REFUSALS } from "../../../node/core/pair/contract/refusals.ts";
-import type { FaultView } from "../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../run/steps/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus } from "./control/control.ts";
 import { powerOn } from "./guest-power.ts";

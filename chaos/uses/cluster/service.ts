@@ -17,8 +17,8 @@ import {
 import { messageOf } from "../../../harness/support/errors.ts";
 import type { AnyFault } from "../../faults/registry.ts";
 import type { LeftBehind } from "../../run/run.ts";
-import { HandFaults } from "../../run/timeline/by-hand.ts";
-import type { Injection } from "../../run/timeline/injections.ts";
+import { HandFaults } from "../../run/steps/by-hand.ts";
+import type { Injection } from "../../run/steps/injections.ts";
 import { MachineLog } from "./alerts/machine-log.ts";
 import type { LiveApplication } from "./application.ts";
 import type { LiveContext } from "./context.ts";

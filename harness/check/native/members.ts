@@ -1,6 +1,6 @@
 /**
  * The check `members`: each member of a compose guest that was up before the first fault is up
- * again whenever the run has waited for it (chaos/run/timeline/guest-up.ts).
+ * again whenever the run has waited for it (chaos/run/steps/guest-up.ts).
  */
 import { eventsNamed, isEvent, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";

@@ -6,7 +6,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt } from "../events.ts";
-import { guestSpansIn } from "../owners/guest-time.ts";
+import { guestSpansIn } from "../timeline/guest-time.ts";
 import { hostOf, type PoolPeriod, type Span } from "./periods.ts";
 
 /** @param firstMs the back-off after a host's first failure; it doubles with each further one */

@@ -20,7 +20,7 @@ import {
   runScenario,
   type StartBed,
 } from "../../../chaos/run/run.ts";
-import { HandFaults } from "../../../chaos/run/timeline/by-hand.ts";
+import { HandFaults } from "../../../chaos/run/steps/by-hand.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";

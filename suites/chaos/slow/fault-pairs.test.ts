@@ -1,6 +1,6 @@
 /** Two faults on one target add up, or the verdict says that one has replaced the other. */
 import t from "tap";
-import { Injections } from "../../../chaos/run/timeline/injections.ts";
+import { Injections } from "../../../chaos/run/steps/injections.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { verdictOf } from "../passes.ts";
 import { checkText, shortPlan } from "./scenario-text.ts";

@@ -1,6 +1,6 @@
 /** Random plans with the simulator's stand-ins for a native program and for a checkpointed VM. */
 import t from "tap";
-import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
+import { takeBaseline } from "../../../chaos/run/steps/baseline.ts";
 import { sampled, sized } from "../../support/size.ts";
 import { commandHere } from "../cli/here.ts";
 

@@ -6,9 +6,9 @@
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { evidenceOfRun } from "../../../chaos/run/judge-run.ts";
-import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
-import type { Injection } from "../../../chaos/run/timeline/injections.ts";
-import { awaitRecovery } from "../../../chaos/run/timeline/recovery.ts";
+import { takeBaseline } from "../../../chaos/run/steps/baseline.ts";
+import type { Injection } from "../../../chaos/run/steps/injections.ts";
+import { awaitRecovery } from "../../../chaos/run/steps/recovery.ts";
 import { checkConvergence } from "../../../chaos/run/verdict/steps.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";

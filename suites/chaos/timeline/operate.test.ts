@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { OperatorStep } from "../../../chaos/plan/steps.ts";
-import { commandHost } from "../../../chaos/run/timeline/operate.ts";
+import { commandHost } from "../../../chaos/run/steps/operate.ts";
 import { createFakeRig } from "../fake-rig.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-operate-"));

@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import type { Plan } from "../../../chaos/plan/plan.ts";
-import { withObservedDeadline } from "../../../chaos/run/timeline/recovery.ts";
+import { withObservedDeadline } from "../../../chaos/run/steps/recovery.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { Backlog } from "../../../harness/workload/backlog.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";

@@ -4,8 +4,8 @@
  */
 import { tmpdir } from "node:os";
 import t from "tap";
+import { createCondition } from "../../../chaos/run/steps/waits.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { createCondition } from "../../../chaos/run/timeline/waits.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { createFakeRig } from "../fake-rig.ts";
 

@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
-import { isServed } from "../../../chaos/run/timeline/converge.ts";
+import { isServed } from "../../../chaos/run/steps/converge.ts";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../harness/check/durability/read-back.ts";

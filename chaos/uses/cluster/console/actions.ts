@@ -1,7 +1,7 @@
 /** The web console's buttons. Each carries the request that a click sends to the cluster. */
 
 import type { Action, Request } from "../../../../reports/console/view.ts";
-import type { FaultView } from "../../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../../run/steps/by-hand.ts";
 
 interface FaultButton {
   readonly fault: string;

@@ -19,7 +19,7 @@ import type {
 } from "../../../../reports/console/view.ts";
 import type { Fact } from "../../../../reports/model/fact.ts";
 import { counted, ms, whole } from "../../../../reports/model/format.ts";
-import type { FaultView } from "../../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../../run/steps/by-hand.ts";
 import { HOST_STALLED, MACHINE_BUSY } from "../alerts/recent.ts";
 import { applicationFacts } from "../application.ts";
 import { isServing, isUnchecked } from "../availability.ts";

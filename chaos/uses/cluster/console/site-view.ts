@@ -11,7 +11,7 @@ import { siteOf } from "../../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../../reports/console/view.ts";
 import type { Fact } from "../../../../reports/model/fact.ts";
 import { stateView } from "../../../../reports/model/host-states.ts";
-import { isServed } from "../../../run/timeline/converge.ts";
+import { isServed } from "../../../run/steps/converge.ts";
 import { hostStateName } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";

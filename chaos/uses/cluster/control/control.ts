@@ -9,7 +9,7 @@ import type { Micros } from "../../../../harness/record/types.ts";
 import type { HostView } from "../../../../harness/rig/rig.ts";
 import type { Capacity, Unreachable } from "../../../../harness/rig/system.ts";
 import type { SentError } from "../../../../harness/support/errors.ts";
-import type { FaultView } from "../../../run/timeline/by-hand.ts";
+import type { FaultView } from "../../../run/steps/by-hand.ts";
 
 /** A request's name and its arguments. `chaos/uses/cluster/requests.ts` defines them. */
 export interface ControlRequest {

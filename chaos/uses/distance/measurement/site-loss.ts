@@ -9,7 +9,7 @@ import type { SiteName } from "../../../../harness/rig/rig.ts";
 import { timingOf } from "../../../../harness/rig/sites.ts";
 import { systemOf } from "../../../../harness/systems/registry.ts";
 import type { ScriptedSession } from "../../../run/scripted-session.ts";
-import { redundantWithinMs } from "../../../run/timeline/spans.ts";
+import { redundantWithinMs } from "../../../run/steps/spans.ts";
 import { Incomplete } from "./clients.ts";
 
 const TAKEOVER_ALLOWANCE_MS = 10_000;

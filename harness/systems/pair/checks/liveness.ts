@@ -7,9 +7,9 @@
  */
 
 import type { Operation } from "../../../check/operations.ts";
-import { guestSpansIn } from "../../../check/owners/guest-time.ts";
 import { byTime } from "../../../check/recovery/gaps.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
+import { guestSpansIn } from "../../../check/timeline/guest-time.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
 import { bootMsOf } from "../../../guests/registry.ts";
 import type { CheckResult, Micros, Outage } from "../../../record/types.ts";

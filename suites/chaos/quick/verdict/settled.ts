@@ -3,8 +3,8 @@ import { evidenceOfRun } from "../../../../chaos/run/judge-run.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
 import { settle } from "../../../../chaos/run/verdict/pipeline.ts";
 import type { RawResult } from "../../../../harness/check/checker.ts";
-import { timelineOf } from "../../../../harness/check/owners/owners.ts";
-import type { TimedRecord } from "../../../../harness/check/owners/record.ts";
+import type { TimedRecord } from "../../../../harness/check/timeline/record.ts";
+import { timelineOf } from "../../../../harness/check/timeline/timeline.ts";
 import type { CheckResult } from "../../../../harness/record/types.ts";
 
 export const PLAN = planOf({ seed: 1 });

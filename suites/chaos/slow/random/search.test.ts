@@ -6,7 +6,7 @@ import { scenarioFrom } from "../../../../chaos/plan/scenario.ts";
 import { bedStarter } from "../../../../chaos/run/beds.ts";
 import { checkersOf, setupOf } from "../../../../chaos/run/judge-run.ts";
 import { runScenario, type StartBed } from "../../../../chaos/run/run.ts";
-import { Search, type SearchLimits } from "../../../../chaos/run/timeline/search.ts";
+import { Search, type SearchLimits } from "../../../../chaos/run/steps/search.ts";
 import { judgeUnfinished } from "../../../../chaos/run/verdict/unfinished.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import type { LiveHistory } from "../../../../harness/rig/client.ts";

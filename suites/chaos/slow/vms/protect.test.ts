@@ -10,7 +10,7 @@ import t from "tap";
 import { parse } from "valibot";
 import { inject } from "../../../../chaos/faults/registry.ts";
 import { handFaultSchema } from "../../../../chaos/plan/steps.ts";
-import { isServed } from "../../../../chaos/run/timeline/converge.ts";
+import { isServed } from "../../../../chaos/run/steps/converge.ts";
 import type { PairRig } from "../../../../harness/rig/rig.ts";
 import { passes } from "../../passes.ts";
 import { command, planOf, reach, settle, startPair, statesOf } from "./support.ts";

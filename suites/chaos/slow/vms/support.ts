@@ -2,7 +2,7 @@ import { type Plan, planRun } from "../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../chaos/plan/scenario.ts";
 import type { OperatorStep } from "../../../../chaos/plan/steps.ts";
 import { parseClusterSpec, type TopologyOptions } from "../../../../chaos/plan/topology.ts";
-import { commandHost } from "../../../../chaos/run/timeline/operate.ts";
+import { commandHost } from "../../../../chaos/run/steps/operate.ts";
 import type { Rig } from "../../../../harness/rig/rig.ts";
 import type { SimPairRig } from "../../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../../harness/systems/pair/sim/start-sim.ts";

@@ -5,7 +5,7 @@ import {
   checkExpectations,
   sumUpExpectations,
 } from "../../../../chaos/run/verdict/expectations.ts";
-import { sharesOfDowntime } from "../../../../harness/check/owners/emulator-time.ts";
+import { sharesOfDowntime } from "../../../../harness/check/timeline/emulator-time.ts";
 import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { PLAN, recordWith, settled } from "../../../chaos/quick/verdict/settled.ts";

@@ -3,11 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mock } from "node:test";
 import t, { type Test } from "tap";
-import {
-  awaitMembers,
-  type GuestRun,
-  settleGuest,
-} from "../../../../chaos/run/timeline/guest-up.ts";
+import { awaitMembers, type GuestRun, settleGuest } from "../../../../chaos/run/steps/guest-up.ts";
 import { memberAlerts, memberFacts, withMembers } from "../../../../chaos/uses/cluster/members.ts";
 import { keepWritingBack } from "../../../../chaos/uses/cluster/write-back.ts";
 import { checkMembers } from "../../../../harness/check/native/members.ts";

@@ -2,9 +2,9 @@
 import type { Mutation } from "./mutation.ts";
 
 const EXCUSES = "chaos/run/verdict/excuses.ts";
-const DISTURBANCES = "harness/check/owners/disturbances.ts";
-const OWNERS = "harness/check/owners/owners.ts";
-const EMULATOR = "harness/check/owners/emulator-time.ts";
+const DISTURBANCES = "harness/check/timeline/disturbances.ts";
+const OWNERS = "harness/check/timeline/timeline.ts";
+const EMULATOR = "harness/check/timeline/emulator-time.ts";
 const MISSES = "chaos/run/verdict/misses.ts";
 const EVIDENCE = "chaos/run/verdict/evidence.ts";
 const CONCERNS = "harness/check/concerns.ts";
