@@ -15,7 +15,7 @@ export type {
   KeyValueResult,
   Operation as KeyValueOperation,
   OperationEnd,
-} from "../harness/check/operations.ts";
+} from "../harness/check/shared/operations.ts";
 export type { IsolationLevel } from "../harness/check/transactions/anomalies.ts";
 export { bankChecker } from "../harness/check/transactions/bank.ts";
 export { listAppendChecker } from "../harness/check/transactions/list-append.ts";

@@ -6,7 +6,7 @@
  */
 import * as v from "valibot";
 import type { FaultPeriod } from "../../harness/check/causes/incidents.ts";
-import type { Disruption } from "../../harness/check/events.ts";
+import type { Disruption } from "../../harness/check/shared/events.ts";
 import type { FaultWords } from "../../harness/record/fault-index.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk, SiteName } from "../../harness/rig/rig.ts";

@@ -1,7 +1,7 @@
 /** Counts the writes that each fault of a series interrupted. No check depends on these figures. */
 import { interruptedWrites } from "../../harness/check/durability/interrupted.ts";
-import { allOperationsOf, isKeyValue } from "../../harness/check/operations.ts";
-import { countsOf } from "../../harness/check/stats.ts";
+import { allOperationsOf, isKeyValue } from "../../harness/check/shared/operations.ts";
+import { countsOf } from "../../harness/check/shared/stats.ts";
 import { isFaultStep } from "../plan/steps.ts";
 import type { Evidence } from "./verdict/evidence.ts";
 import type { Judged } from "./verdict/facts.ts";

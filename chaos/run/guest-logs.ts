@@ -2,8 +2,8 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { guestHostOf } from "../../harness/check/events.ts";
-import { digestOfLog } from "../../harness/check/quotes.ts";
+import { digestOfLog } from "../../harness/check/logs/quotes.ts";
+import { guestHostOf } from "../../harness/check/shared/events.ts";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { hideSecrets } from "../../harness/support/secrets.ts";

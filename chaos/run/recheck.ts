@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { truncationCheck } from "../../harness/check/history/check-history.ts";
 import { checkFileSize } from "../../harness/check/history/size-limit.ts";
-import { phaseStart } from "../../harness/check/operations.ts";
+import { phaseStart } from "../../harness/check/shared/operations.ts";
 import { timelineOf } from "../../harness/check/timeline/timeline.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { canonicalJson } from "../../harness/record/json.ts";

@@ -4,7 +4,7 @@
  */
 
 import { type Checker, findingOf, runChecker } from "../../harness/check/checker.ts";
-import { allOperationsOf } from "../../harness/check/operations.ts";
+import { allOperationsOf } from "../../harness/check/shared/operations.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";

@@ -8,7 +8,7 @@ import type { CheckResult, Json, RunEvent } from "../record/types.ts";
 import { findingSchema } from "../record/verdict-file.ts";
 import { messageOf } from "../support/errors.ts";
 import { problemsOf, wordSchema } from "../support/user-module.ts";
-import type { AnyOperation } from "./operations.ts";
+import type { AnyOperation } from "./shared/operations.ts";
 
 /** Reads the record of a run and returns a verdict. */
 export interface Checker<Input = CheckerInput> {

@@ -1,7 +1,7 @@
 /** Invariant violations reported by the system under test or by the simulator. */
 
 import type { CheckResult, RunEvent } from "../record/types.ts";
-import { milliseconds } from "./wording.ts";
+import { milliseconds } from "./shared/wording.ts";
 
 /** Exit status of a process that aborted because one of its rules did not hold. */
 export const INVARIANT_STATUS = 10;

@@ -9,7 +9,7 @@ import {
   judgeLinearizability,
   type LinearizabilityOptions,
 } from "./linearizability/linearizability.ts";
-import type { Operation } from "./operations.ts";
+import type { Operation } from "./shared/operations.ts";
 
 /** One VM's record, with the results that a run computes anyway for its figures. */
 export interface RunFacts {

@@ -2,7 +2,7 @@
  * Defines `--guest sqlite`, which makes SQLite the application of the protected VM. It refuses a VM
  * with too little memory or disk.
  */
-import { checkIntegrity } from "../check/integrity.ts";
+import { checkIntegrity } from "../check/durability/integrity.ts";
 import { HarnessError } from "../support/errors.ts";
 import { builtFile } from "../support/package-paths.ts";
 import type { WasmGuest } from "./guest.ts";

@@ -11,8 +11,8 @@ import type * as v from "valibot";
 import type { RunChecker } from "../check/checker.ts";
 import type { AuditFigures } from "../check/disk/audit-event.ts";
 import type { DurabilityFigures } from "../check/durability/durability.ts";
-import type { Disruption } from "../check/events.ts";
-import type { AnyOperation, Operation } from "../check/operations.ts";
+import type { Disruption } from "../check/shared/events.ts";
+import type { AnyOperation, Operation } from "../check/shared/operations.ts";
 import type { BedName } from "../record/beds.ts";
 import type {
   CheckResult,

@@ -6,8 +6,8 @@
  */
 
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
-import type { LogLine } from "../check/announced-retry.ts";
 import type { Checker } from "../check/checker.ts";
+import type { LogLine } from "../check/logs/announced-retry.ts";
 import type { DivergenceSample } from "../record/divergence.ts";
 import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";

@@ -4,7 +4,7 @@
  * These requests come before the warm-up, and are not part of the history.
  */
 
-import { isRateLimited } from "../check/rate-limit.ts";
+import { isRateLimited } from "../check/clients/rate-limit.ts";
 import type { Micros } from "../record/types.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
 

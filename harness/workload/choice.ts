@@ -37,7 +37,7 @@ export function outcomeOf(ending: Ending): Outcome {
   return ending.kind === "fail" && ending.error.startsWith(MEMORY_FULL) ? "full" : ending.kind;
 }
 
-/** Error prefix for a reply that does not match its command (see harness/check/replies.ts). */
+/** Error prefix for a reply that does not match its command (see harness/check/clients/replies.ts). */
 export const BAD_REPLY = "BAD_REPLY";
 
 /** The session method that performs an operation which a workload defines. */

@@ -4,7 +4,7 @@
  * along with the system that it measures.
  */
 
-import { isRateLimited } from "../check/rate-limit.ts";
+import { isRateLimited } from "../check/clients/rate-limit.ts";
 import { type Micros, NOT_SENT } from "../record/types.ts";
 import type { Burst, ProbeStatus } from "../rig/client.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";

@@ -14,7 +14,7 @@
  * The client calls `sent` for each probe, and the returned function when that probe ends.
  */
 
-import { hasQueueChanged } from "../check/queueing.ts";
+import { hasQueueChanged } from "../check/clients/queueing.ts";
 import type { Micros } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
 

@@ -3,7 +3,7 @@
  * page.ts render the title, table, settings and warnings that this file builds from it.
  */
 
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { figuresOf, hasCaveat } from "../model/figures.ts";
 import { counted, whole } from "../model/format.ts";

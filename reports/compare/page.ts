@@ -3,7 +3,7 @@
  * an HTML page. Bars are medians, and dots are runs.
  */
 import * as Plot from "@observablehq/plot";
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 import { chart, svg } from "../html/chart.ts";
 import { page } from "../html/page.ts";
 import { callout, header, note, section, table } from "../html/parts.ts";

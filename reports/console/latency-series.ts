@@ -3,7 +3,7 @@
  * a client that writes at a fixed rate: call `acknowledge` or `fail` for each write, and `advance`
  * for each point of the chart. Downtime is a gap between two acknowledgements.
  */
-import { percentile } from "../../harness/check/stats.ts";
+import { percentile } from "../../harness/check/shared/stats.ts";
 import type { Fact } from "../model/fact.ts";
 import { ms, whole } from "../model/format.ts";
 import type { FaultSpan, Span } from "../model/timeline.ts";

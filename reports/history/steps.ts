@@ -3,7 +3,7 @@
  * after it all lie on one side of the level before it, further away than the series' own noise.
  * One slow build is therefore no step, and a quiet series shows smaller steps than a noisy one.
  */
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 
 export interface Step {
   /** The first value of the new level. */

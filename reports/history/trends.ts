@@ -4,7 +4,7 @@
  * would show no step.
  */
 
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 import { counted, formatMs } from "../model/format.ts";
 import { groupBy, known } from "../model/lists.ts";
 import { allowedRise, METRICS } from "../model/regression.ts";

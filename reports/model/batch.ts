@@ -2,7 +2,7 @@
  * Summarizes many runs of one scenario, each with another seed. reports/text/batch.ts renders the
  * result of `summarizeBatch`, and `run --seeds --json` prints it.
  */
-import { type Summary, summarize } from "../../harness/check/stats.ts";
+import { type Summary, summarize } from "../../harness/check/shared/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import {
   RECORD_SCHEMA,

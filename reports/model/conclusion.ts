@@ -1,6 +1,6 @@
 /** The opening words of the HTML report, for a reader who did not make the runs. */
 import { basename } from "node:path";
-import { lossOf } from "../../harness/check/loss.ts";
+import { lossOf } from "../../harness/check/durability/loss.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { startedAtOf } from "../../harness/record/run-folder.ts";
 import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-replay.ts";

@@ -6,9 +6,9 @@ import {
   type Violation,
 } from "../../harness/check/linearizability/linearizability.ts";
 import { shortened } from "../../harness/check/linearizability/reasons.ts";
-import { isKeyValue, type Operation, operationsOf } from "../../harness/check/operations.ts";
 import { findSplit, solePeriods } from "../../harness/check/pair/sole-periods.ts";
 import { splitSides } from "../../harness/check/pair/split-sides.ts";
+import { isKeyValue, type Operation, operationsOf } from "../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
 

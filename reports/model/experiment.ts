@@ -2,7 +2,7 @@
  * Arranges the runs of a scenario that varies settings, for the terminal, Markdown and the page. A
  * cell is the runs with one value of each setting. Every run counts in its cell, whatever its result.
  */
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";

@@ -3,7 +3,7 @@
  * what a pass is worth. The words do not grow with the number of failovers.
  */
 import type { Fate } from "../../harness/check/durability/fates.ts";
-import { summarize } from "../../harness/check/stats.ts";
+import { summarize } from "../../harness/check/shared/stats.ts";
 import type { Failover, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { type Fact, factText } from "./fact.ts";
 import { isExpectedViolation, longestOf, spanOf } from "./figures.ts";

@@ -4,7 +4,7 @@
  * one fault cost the clients of one site and VM. A gate is a limit on a figure.
  */
 import { codeOf } from "../../harness/check/codes.ts";
-import { lossOf, lostWritesOf } from "../../harness/check/loss.ts";
+import { lossOf, lostWritesOf } from "../../harness/check/durability/loss.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {
   CheckResult,

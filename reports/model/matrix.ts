@@ -1,5 +1,5 @@
 /** Arranges many runs by what failed, by scenario and by protection level, for the HTML overview. */
-import { type Summary, summarize } from "../../harness/check/stats.ts";
+import { type Summary, summarize } from "../../harness/check/shared/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";

@@ -5,7 +5,7 @@
  * The bed is the test bed: the environment of the run. A stack is the running services of a user's
  * compose file. A gate is a limit on a figure, and an audit is a comparison of the replicas.
  */
-import { lossOf } from "../../harness/check/loss.ts";
+import { lossOf } from "../../harness/check/durability/loss.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { usesServices } from "../../harness/record/beds.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";

@@ -4,7 +4,7 @@
  */
 
 import * as v from "valibot";
-import { isErrorLine } from "../../harness/check/error-lines.ts";
+import { isErrorLine } from "../../harness/check/logs/error-lines.ts";
 import { pausesIn } from "../../harness/check/recovery/pauses.ts";
 import { CALL_STATES, type CallPeriod } from "../../harness/record/own-calls.ts";
 import type { RunEvent } from "../../harness/record/types.ts";

@@ -1,5 +1,5 @@
 /** The figures that a comparison and a history store for each run. */
-import { median } from "../../harness/check/stats.ts";
+import { median } from "../../harness/check/shared/stats.ts";
 import type { RunFigures } from "./figures.ts";
 import { known } from "./lists.ts";
 

@@ -2,7 +2,7 @@
  * Reduces a run's history of client operations, of any length, to a bounded series of latency and
  * throughput for the report's charts. As in Jepsen, the outcome `info` means indeterminate.
  */
-import { percentile } from "../../harness/check/stats.ts";
+import { percentile } from "../../harness/check/shared/stats.ts";
 import type { HistoryLine, Micros } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
 import type { Span } from "./timeline.ts";

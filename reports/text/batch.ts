@@ -1,6 +1,6 @@
 /** Renders the summary of many runs of one scenario, each with another seed, for the terminal. */
 
-import type { Summary } from "../../harness/check/stats.ts";
+import type { Summary } from "../../harness/check/shared/stats.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { BatchSummary, Timings } from "../model/batch.ts";

@@ -7,7 +7,7 @@
  * the host that may continue without its peer. A switch forwards clients, and its column shows the
  * host that gets them.
  */
-import { nameOf } from "../../harness/check/events.ts";
+import { nameOf } from "../../harness/check/shared/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn } from "./recorded.ts";
 

@@ -3,7 +3,7 @@
  * process, link, VM or disk block, as far as the recorded events show. A process is a host, a
  * quorum service or a switch, which forwards clients to the active host.
  */
-import { nameOf } from "../../harness/check/events.ts";
+import { nameOf } from "../../harness/check/shared/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Processes } from "./columns.ts";
 import { speakerOf, textIn } from "./recorded.ts";

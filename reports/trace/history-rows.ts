@@ -4,7 +4,7 @@
  * writes at a fixed rate. The baseline phase, `calm`, is the load before the first fault.
  */
 
-import { phaseStart } from "../../harness/check/operations.ts";
+import { phaseStart } from "../../harness/check/shared/operations.ts";
 import { linesOfVm } from "../../harness/record/by-vm.ts";
 import type { HistoryEvent, HistoryLine, Micros } from "../../harness/record/types.ts";
 import { ms } from "./recorded.ts";

@@ -3,7 +3,7 @@
  * caller reads the files; this module does no I/O.
  */
 
-import { nameOf } from "../../harness/check/events.ts";
+import { nameOf } from "../../harness/check/shared/events.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 
@@ -42,7 +42,7 @@ export function wordOf(value: unknown): string {
 }
 
 /** Formats microseconds as milliseconds with three decimals. */
-export { milliseconds as ms } from "../../harness/check/wording.ts";
+export { milliseconds as ms } from "../../harness/check/shared/wording.ts";
 
 /** The name of the process that reported an event. Null for the harness and the invariants. */
 export function speakerOf({ source }: RunEvent): string | null {

@@ -2,7 +2,7 @@
  * Tells what happened around a fault in plain sentences, for the report and the console. An event
  * without a sentence is protocol detail, which `words.ts` describes.
  */
-import { nameOf } from "../../harness/check/events.ts";
+import { nameOf } from "../../harness/check/shared/events.ts";
 import { FAULT_WORDS } from "../../harness/record/fault-index.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { plainHosts, stateName } from "./columns.ts";

@@ -9,8 +9,8 @@
  * to a switch that it runs the VM.
  */
 
-import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
+import { nameOf } from "../../harness/check/shared/events.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import { OPERATOR_COMMANDS } from "../../harness/record/events.ts";
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { sampleOf, stampedLinesOf } from "../../harness/bed/containers/engine/saved-log.ts";
-import { quotesOf } from "../../harness/check/quotes.ts";
+import { quotesOf } from "../../harness/check/logs/quotes.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import { renderCsv } from "../../reports/ci/csv.ts";

@@ -3,7 +3,7 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { judgeLinearizability } from "../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../harness/check/operations.ts";
+import { operationsOf } from "../../harness/check/shared/operations.ts";
 import { readEvents } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";

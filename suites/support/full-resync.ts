@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { parseSites } from "../../chaos/plan/sites.ts";
-import { percentile } from "../../harness/check/stats.ts";
+import { percentile } from "../../harness/check/shared/stats.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { LinkDelay } from "../../harness/rig/bed.ts";
 import type { Ending, SystemSession } from "../../harness/rig/connection.ts";

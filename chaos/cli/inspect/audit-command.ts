@@ -11,8 +11,8 @@ import {
 } from "../../../harness/check/disk/audit-files.ts";
 import type { BadBlock, VolumeFigures } from "../../../harness/check/disk/block-compare.ts";
 import type { VmImage } from "../../../harness/check/disk/disk-image.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
-import { counted } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";

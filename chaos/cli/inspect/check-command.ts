@@ -4,9 +4,9 @@ import type {
   HistoryOptions,
   HistoryResult,
 } from "../../../harness/check/history/check-history.ts";
-import { parseNumber } from "../../../harness/check/values.ts";
+import { parseNumber } from "../../../harness/check/shared/values.ts";
+import { counted, grouped } from "../../../harness/check/shared/wording.ts";
 import { EXIT_STATUS, WORST_FIRST } from "../../../harness/check/verdict.ts";
-import { counted, grouped } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";

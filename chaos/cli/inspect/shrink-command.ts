@@ -3,7 +3,7 @@
  * one that still fails, and prints that plan and how to run it.
  */
 
-import { counted } from "../../../harness/check/wording.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";

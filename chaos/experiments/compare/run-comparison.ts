@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { median } from "../../../harness/check/stats.ts";
+import { median } from "../../../harness/check/shared/stats.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";

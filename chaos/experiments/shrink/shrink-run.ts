@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { counted } from "../../../harness/check/wording.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";

@@ -7,7 +7,7 @@
 
 import { join } from "node:path";
 import { type Incident, leadingIncident } from "../../../harness/check/causes/incidents.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { readEvents, readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Plan } from "../../plan/plan.ts";

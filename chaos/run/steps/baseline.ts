@@ -6,8 +6,8 @@
  * and histories.
  */
 
-import { hasQueueChanged } from "../../../harness/check/queueing.ts";
-import { RATE_LIMIT_ADVICE } from "../../../harness/check/rate-limit.ts";
+import { hasQueueChanged } from "../../../harness/check/clients/queueing.ts";
+import { RATE_LIMIT_ADVICE } from "../../../harness/check/clients/rate-limit.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";

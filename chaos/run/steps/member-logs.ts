@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { guestHostOf } from "../../../harness/check/events.ts";
+import { guestHostOf } from "../../../harness/check/shared/events.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 
 const LINES_MAX = 3;

@@ -6,7 +6,7 @@
  * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
  */
 
-import { pendingRetry } from "../../../harness/check/announced-retry.ts";
+import { pendingRetry } from "../../../harness/check/logs/announced-retry.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { TIMEOUT_MS } from "../../../harness/rig/connection.ts";

@@ -6,7 +6,7 @@
  * which also need the writes after the recovery to name a likely cause.
  */
 import { GrowingHistory } from "../../../harness/check/linearizability/growing-history.ts";
-import { textOfId } from "../../../harness/check/values.ts";
+import { textOfId } from "../../../harness/check/shared/values.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { LiveHistory } from "../../../harness/rig/client.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";

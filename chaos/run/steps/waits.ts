@@ -8,7 +8,7 @@ import { setMaxListeners } from "node:events";
 import { type FSWatcher, watch } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { isAnnouncement } from "../../../harness/check/events.ts";
+import { isAnnouncement } from "../../../harness/check/shared/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";

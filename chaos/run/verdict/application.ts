@@ -1,6 +1,6 @@
 /** What a verdict says about the application around a protected compose service. */
 
-import { crashesIn } from "../../../harness/check/quotes.ts";
+import { crashesIn } from "../../../harness/check/logs/quotes.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { flagToLeave } from "../../plan/sites.ts";

@@ -4,8 +4,8 @@
  */
 
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
-import { numberField, textField } from "../../../harness/check/events.ts";
 import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
+import { numberField, textField } from "../../../harness/check/shared/events.ts";
 import type { TimedStep } from "../../../harness/check/timeline/record.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";

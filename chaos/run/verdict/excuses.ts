@@ -5,7 +5,7 @@
  */
 
 import type { RawResult } from "../../../harness/check/checker.ts";
-import { RATE_LIMIT_ADVICE } from "../../../harness/check/rate-limit.ts";
+import { RATE_LIMIT_ADVICE } from "../../../harness/check/clients/rate-limit.ts";
 import { lengthOf } from "../../../harness/check/recovery/gaps.ts";
 import type { Cause, Span } from "../../../harness/check/timeline/timeline.ts";
 import { CONCERNS, type Concern, type Excuse } from "../../../harness/record/excuse.ts";

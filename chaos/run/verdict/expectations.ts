@@ -4,9 +4,9 @@
  */
 
 import type { RawResult } from "../../../harness/check/checker.ts";
-import { isAnnouncement, resetsIn } from "../../../harness/check/events.ts";
 import { byTime } from "../../../harness/check/recovery/gaps.ts";
 import { firstReturnAfter } from "../../../harness/check/recovery/redundancy-reports.ts";
+import { isAnnouncement, resetsIn } from "../../../harness/check/shared/events.ts";
 import { COPY_STALE, staleAt } from "../../../harness/record/dr-lag.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import { CONCERNS } from "../../../harness/record/excuse.ts";

@@ -11,18 +11,18 @@ import {
   checkWrites,
 } from "../../../harness/check/durability/read-back.ts";
 import { halfDoneIn } from "../../../harness/check/durability/request-file.ts";
-import { healedAt } from "../../../harness/check/events.ts";
+import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
+import { overloadIn } from "../../../harness/check/recovery/overload.ts";
+import { checkRecovery, type RecoveryOptions } from "../../../harness/check/recovery/recovery.ts";
+import type { RunFacts } from "../../../harness/check/registry.ts";
+import { healedAt } from "../../../harness/check/shared/events.ts";
 import {
   type AnyOperation,
   allOperationsOf,
   countOperations,
   isKeyValue,
   type Operation,
-} from "../../../harness/check/operations.ts";
-import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
-import { overloadIn } from "../../../harness/check/recovery/overload.ts";
-import { checkRecovery, type RecoveryOptions } from "../../../harness/check/recovery/recovery.ts";
-import type { RunFacts } from "../../../harness/check/registry.ts";
+} from "../../../harness/check/shared/operations.ts";
 import { sharesOfDowntime } from "../../../harness/check/timeline/emulator-time.ts";
 import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";

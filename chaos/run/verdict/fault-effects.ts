@@ -1,6 +1,7 @@
 /** Tells the measurement of redundancy when each fault of a plan stopped something. */
-import { type FaultInstant, faultsOf, healedAt } from "../../../harness/check/events.ts";
+
 import type { Failure, FaultEffect } from "../../../harness/check/recovery/redundancy.ts";
+import { type FaultInstant, faultsOf, healedAt } from "../../../harness/check/shared/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { onlySlows } from "../../faults/registry.ts";
 import { isFaultStep } from "../../plan/steps.ts";

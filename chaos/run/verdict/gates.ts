@@ -1,10 +1,10 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
 
 import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
-import { lossOf } from "../../../harness/check/loss.ts";
+import { lossOf } from "../../../harness/check/durability/loss.ts";
 import { RESOLUTION_MAX_MS } from "../../../harness/check/recovery/recovery.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
-import { counted } from "../../../harness/check/wording.ts";
 import {
   type CheckResult,
   GATE_NAMES,

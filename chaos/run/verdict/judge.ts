@@ -3,12 +3,12 @@
  * record, passes the results through `pipeline.ts`, and merges them.
  */
 
-import { markUnchecked } from "../../../harness/check/loss.ts";
+import { markUnchecked } from "../../../harness/check/durability/loss.ts";
+import { quotesOf } from "../../../harness/check/logs/quotes.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
-import { quotesOf } from "../../../harness/check/quotes.ts";
 import { countFalseFailovers } from "../../../harness/check/recovery/false-failovers.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";

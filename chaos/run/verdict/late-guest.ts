@@ -1,7 +1,7 @@
 /** Explains a missed recovery by what a native guest was doing when the wait ended. */
-import { guestHostOf } from "../../../harness/check/events.ts";
+import { guestHostOf } from "../../../harness/check/shared/events.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { type GuestState, guestStateAt } from "../../../harness/check/timeline/guest-time.ts";
-import { counted } from "../../../harness/check/wording.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";

@@ -1,11 +1,11 @@
 /** Places a failure in time, so that excuses.ts can hold a cause's spans against it. */
 
+import { withSkippedSlots } from "../../../harness/check/clients/held-slots.ts";
 import { isAboutOutage } from "../../../harness/check/concerns.ts";
-import { faultsOf } from "../../../harness/check/events.ts";
-import { withSkippedSlots } from "../../../harness/check/held-slots.ts";
 import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
 import { PROBE_DEADLINE_US } from "../../../harness/check/recovery/latency.ts";
 import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
+import { faultsOf } from "../../../harness/check/shared/events.ts";
 import type { Span, Timeline } from "../../../harness/check/timeline/timeline.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern } from "../../../harness/record/excuse.ts";

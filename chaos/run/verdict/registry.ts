@@ -5,12 +5,12 @@
  */
 
 import type { RunChecker } from "../../../harness/check/checker.ts";
+import { checkIdleClients } from "../../../harness/check/clients/idle-clients.ts";
+import { checkReplies } from "../../../harness/check/clients/replies.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";
-import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
-import { checkReplies } from "../../../harness/check/replies.ts";
+import { countOperations } from "../../../harness/check/shared/operations.ts";
 import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, RunEvent } from "../../../harness/record/types.ts";
 import type { Plan } from "../../plan/plan.ts";

@@ -4,11 +4,11 @@
  */
 
 import type { RawResult } from "../../../harness/check/checker.ts";
-import { sentAtOf } from "../../../harness/check/held-slots.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
+import { sentAtOf } from "../../../harness/check/clients/held-slots.ts";
 import { byTime } from "../../../harness/check/recovery/gaps.ts";
+import type { Operation } from "../../../harness/check/shared/operations.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
-import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";

@@ -1,7 +1,7 @@
 /** The part of a verdict that depends on the system under test. */
 
 import { describeTally, tallyFaults } from "../../../harness/check/fault-tally.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
+import type { Operation } from "../../../harness/check/shared/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";

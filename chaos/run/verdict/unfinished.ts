@@ -1,9 +1,9 @@
 /** The verdict of a run that was interrupted, or that the harness could not finish. */
 
+import { markUnchecked } from "../../../harness/check/durability/loss.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { markUnchecked } from "../../../harness/check/loss.ts";
-import { phaseStart } from "../../../harness/check/operations.ts";
-import { quotesOf } from "../../../harness/check/quotes.ts";
+import { quotesOf } from "../../../harness/check/logs/quotes.ts";
+import { phaseStart } from "../../../harness/check/shared/operations.ts";
 import { composeVerdict, runGuarded } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";

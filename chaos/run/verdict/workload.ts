@@ -6,7 +6,7 @@
 import { type CheckerInput, runChecker } from "../../../harness/check/checker.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";
 import { checkRequestFile } from "../../../harness/check/durability/request-file.ts";
-import { type AnyOperation, isKeyValue } from "../../../harness/check/operations.ts";
+import { type AnyOperation, isKeyValue } from "../../../harness/check/shared/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { ABORTED, type CheckResult, type RunEvent } from "../../../harness/record/types.ts";

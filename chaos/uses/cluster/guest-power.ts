@@ -1,5 +1,5 @@
 /** A VM that has powered itself off, or is rebooting. Its host still holds it, and has not failed. */
-import { nameOf } from "../../../harness/check/events.ts";
+import { nameOf } from "../../../harness/check/shared/events.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";

@@ -1,7 +1,7 @@
 /** The members of a compose guest in a live cluster, as its active host reports them. */
 
 import { isUp, type Member, MemberStates } from "../../../harness/check/native/member-states.ts";
-import { counted } from "../../../harness/check/wording.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { type DrStatus, RECOVERY_HOST, RECOVERY_SOURCE } from "../../../harness/record/dr.ts";
 import { type EventSource, eventFold } from "../../../harness/record/event-fold.ts";
 import type { Micros } from "../../../harness/record/types.ts";

@@ -7,7 +7,7 @@
  * so that the next run's bed can take them over.
  */
 import { join } from "node:path";
-import type { LogLine } from "../../check/announced-retry.ts";
+import type { LogLine } from "../../check/logs/announced-retry.ts";
 import type { Deployment, Env } from "../../docker/file/deployment.ts";
 import { RunProject } from "../../docker/project.ts";
 import type { Hit, Traffic } from "../../record/traffic.ts";

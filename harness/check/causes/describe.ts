@@ -2,7 +2,7 @@
  * Describes a run's incidents, which are groups of lost writes or stale reads close in time. The
  * text gives first what was seen, and then any likely cause.
  */
-import { counted } from "../wording.ts";
+import { counted } from "../shared/wording.ts";
 import { type Incident, leadingIncident, nameOfFault, secondsOf } from "./incidents.ts";
 
 /** Empty if there is no incident. */

@@ -5,8 +5,8 @@
  * failure, and never changes a verdict.
  */
 import type { Micros, RunEvent } from "../../record/types.ts";
-import type { FaultInstant } from "../events.ts";
-import type { Operation } from "../operations.ts";
+import type { FaultInstant } from "../shared/events.ts";
+import type { Operation } from "../shared/operations.ts";
 
 export interface FaultPeriod extends FaultInstant {
   /** When it was healed. */

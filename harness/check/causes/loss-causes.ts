@@ -6,7 +6,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { grouped } from "../wording.ts";
+import { grouped } from "../shared/wording.ts";
 import { type Cause, type FaultPeriod, type Observed, secondsOf } from "./incidents.ts";
 
 /** One incident: lost writes that are close in time. All times are those of acknowledgements. */

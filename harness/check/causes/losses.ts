@@ -5,7 +5,7 @@
 import type { Micros } from "../../record/types.ts";
 import { isChecked } from "../durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
-import { counted } from "../wording.ts";
+import { counted } from "../shared/wording.ts";
 import {
   type FaultPeriod,
   type Incident,

@@ -5,7 +5,7 @@
  */
 import type { AuditFields } from "../../record/event-fields.ts";
 import type { CheckResult, Divergence, RunEvent } from "../../record/types.ts";
-import { numberField, textField } from "../events.ts";
+import { numberField, textField } from "../shared/events.ts";
 import { type Guarded, notJudged } from "../verdict.ts";
 import type { VolumeFigures } from "./block-compare.ts";
 import type { DiskImage } from "./disk-image.ts";

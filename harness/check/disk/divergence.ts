@@ -4,7 +4,7 @@
  * difference is *silent*: both hosts consider the block in sync.
  */
 import type { CheckResult, Divergence } from "../../record/types.ts";
-import { counted } from "../wording.ts";
+import { counted } from "../shared/wording.ts";
 import {
   type BadBlock,
   type BlockAddress,

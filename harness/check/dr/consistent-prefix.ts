@@ -8,13 +8,13 @@
  */
 import type { Promotion } from "../../record/dr.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf } from "../events.ts";
 import {
   judgeLinearizability,
   type LinearizabilityOptions,
 } from "../linearizability/linearizability.ts";
-import { type AnyOperation, isKeyValue } from "../operations.ts";
-import { counted } from "../wording.ts";
+import { faultsOf } from "../shared/events.ts";
+import { type AnyOperation, isKeyValue } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 import { ackedAt, findCut, isUpdate } from "./cut.ts";
 import { confirmedUntil, type Epoch, splitEpochs } from "./epochs.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import { type AnyOperation, isKeyValue, type Operation } from "../operations.ts";
+import { type AnyOperation, isKeyValue, type Operation } from "../shared/operations.ts";
 
 export interface Cut {
   /** The operations before the cut. Writes that could be on either side are indeterminate. */

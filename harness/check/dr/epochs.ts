@@ -5,8 +5,8 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { nameOf, numberField, textField } from "../events.ts";
-import type { AnyOperation } from "../operations.ts";
+import { nameOf, numberField, textField } from "../shared/events.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 
 export interface Epoch {
   readonly epoch: number;

@@ -5,9 +5,9 @@
  */
 import { LagTracker } from "../../record/dr-lag.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { type AnyOperation, isKeyValue } from "../operations.ts";
+import { type AnyOperation, isKeyValue } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
-import { counted } from "../wording.ts";
 import { ackedAt } from "./cut.ts";
 import { splitEpochs } from "./epochs.ts";
 

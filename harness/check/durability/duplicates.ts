@@ -4,8 +4,8 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult } from "../../record/types.ts";
+import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
-import { counted, grouped, quotedNames } from "../wording.ts";
 import type { TracedWrite } from "./fates.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 

@@ -6,10 +6,10 @@
 import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf } from "../events.ts";
-import type { Operation } from "../operations.ts";
-import { commonestFirst } from "../stats.ts";
-import { counted, grouped, quotedNames } from "../wording.ts";
+import { faultsOf } from "../shared/events.ts";
+import type { Operation } from "../shared/operations.ts";
+import { commonestFirst } from "../shared/stats.ts";
+import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
 
 export interface DurabilityFigures {

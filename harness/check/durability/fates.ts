@@ -4,8 +4,8 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import { listValue } from "../linearizability/models.ts";
-import type { Operation } from "../operations.ts";
-import { countsOf } from "../stats.ts";
+import type { Operation } from "../shared/operations.ts";
+import { countsOf } from "../shared/stats.ts";
 import { readsOf } from "./read-back.ts";
 
 export type Fate =

@@ -3,7 +3,7 @@ import { DESTROYED, NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 
 export type WriteOutcome =
   /** `by`: the reads of a request file that were asked. */

@@ -5,7 +5,7 @@
  */
 import { FAILING_READ_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import { faultSpansOf } from "./interrupted.ts";
 
 const name = "reads";

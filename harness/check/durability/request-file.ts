@@ -1,6 +1,6 @@
 /** The checks that a request file adds to `durability`. */
 import type { CheckResult, RunEvent } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
 import { checkDuplicates } from "./duplicates.ts";
 import { traceWrites } from "./fates.ts";

@@ -3,7 +3,7 @@
  * `#object[...]`). The libraries for it round large integers and decimals.
  */
 import type { Json } from "../../record/types.ts";
-import { idOf, isCollection, literal, parseNumber, setOf, textOf } from "../values.ts";
+import { idOf, isCollection, literal, parseNumber, setOf, textOf } from "../shared/values.ts";
 
 export const DEPTH_MAX = 200;
 export const TOO_DEEP = `brackets are nested deeper than the limit of ${DEPTH_MAX}`;

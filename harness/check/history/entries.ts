@@ -1,8 +1,8 @@
 /** Splits a Jepsen history into entries, and matches each invocation with its completion. */
 import { linesOf, type RecordFile } from "../../record/reader.ts";
 import type { Json } from "../../record/types.ts";
-import type { Operation, OperationEnd } from "../operations.ts";
-import { isList, keywordOf, namedField } from "../values.ts";
+import type { Operation, OperationEnd } from "../shared/operations.ts";
+import { isList, keywordOf, namedField } from "../shared/values.ts";
 import { badHistory } from "./bad-history.ts";
 import { EdnReader, InvalidEdn, parseEdn, UnfinishedEdn } from "./edn.ts";
 

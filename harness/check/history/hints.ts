@@ -8,8 +8,8 @@ import {
 } from "../linearizability/linearizability.ts";
 import { listValue } from "../linearizability/models.ts";
 import { failedWriterOf, seenValue, subject } from "../linearizability/reasons.ts";
-import type { Operation } from "../operations.ts";
-import { changedType, idOf, isStringId, textOfId } from "../values.ts";
+import type { Operation } from "../shared/operations.ts";
+import { changedType, idOf, isStringId, textOfId } from "../shared/values.ts";
 import { parseEdn } from "./edn.ts";
 
 /** A successful read, or a compare-and-set that found its expected value. */

@@ -1,8 +1,8 @@
 /** Turns the entries of a Jepsen history into operations on registers, lists or strings. */
 import type { Json, OperationName } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
+import { idOf, isCollection, isList, keywordOf, textOf } from "../shared/values.ts";
 import { REGISTER_TRANSACTIONS } from "../transactions/lists.ts";
-import { idOf, isCollection, isList, keywordOf, textOf } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
 import { type Entry, endOf, originOf, pairsOf } from "./entries.ts";
 import { modelHint } from "./models.ts";

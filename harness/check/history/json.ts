@@ -1,7 +1,7 @@
 /** Reads the events of a JSON history, in one array or one to a line, without rounding numbers. */
 import { linesOf, parseJson, type RecordFile } from "../../record/reader.ts";
 import type { Json } from "../../record/types.ts";
-import { isList, literal, parseNumber } from "../values.ts";
+import { isList, literal, parseNumber } from "../shared/values.ts";
 import { badHistory } from "./bad-history.ts";
 import { DEPTH_MAX, TOO_DEEP } from "./edn.ts";
 

@@ -1,10 +1,10 @@
 /** The models that `check --model` offers besides registers, each with its operations. */
 import type { Checker } from "../checker.ts";
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { isList } from "../shared/values.ts";
 import { bankChecker } from "../transactions/bank.ts";
 import { listAppendChecker } from "../transactions/list-append.ts";
 import { setChecker } from "../transactions/set.ts";
-import { isList } from "../values.ts";
 import { badHistory } from "./bad-history.ts";
 import { type Entry, endOf, originOf, pairsOf } from "./entries.ts";
 

@@ -7,7 +7,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import type { HistoryLine, KeyRead } from "../../record/types.ts";
-import { operationsOf } from "../operations.ts";
+import { operationsOf } from "../shared/operations.ts";
 import { judgeLinearizability, type Violation } from "./linearizability.ts";
 
 /** This process also relays the cluster's traffic, so one key must not stall it for long. */

@@ -7,9 +7,9 @@
 
 import type { CheckResult } from "../../record/types.ts";
 import { unreachable } from "../../support/errors.ts";
-import type { Operation } from "../operations.ts";
-import { textOfId } from "../values.ts";
-import { counted } from "../wording.ts";
+import type { Operation } from "../shared/operations.ts";
+import { textOfId } from "../shared/values.ts";
+import { counted } from "../shared/wording.ts";
 import { listModel, registerModel } from "./models.ts";
 import {
   type Conflict,

@@ -7,8 +7,8 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
-import { countsOf } from "../stats.ts";
+import type { Operation } from "../shared/operations.ts";
+import { countsOf } from "../shared/stats.ts";
 import { createListTrie, type ListTrie } from "./list-trie.ts";
 import { createPending, type Pending } from "./pending.ts";
 import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";

@@ -4,9 +4,9 @@
  * compare-and-set (cas) counts as a read of its expected value.
  */
 
-import type { Operation } from "../operations.ts";
-import { textOfId } from "../values.ts";
-import { milliseconds } from "../wording.ts";
+import type { Operation } from "../shared/operations.ts";
+import { textOfId } from "../shared/values.ts";
+import { milliseconds } from "../shared/wording.ts";
 import { listValue, registerValue } from "./models.ts";
 import { isDuplicate, regressionsOf } from "./regressions.ts";
 import { isRequired, type Step } from "./step.ts";

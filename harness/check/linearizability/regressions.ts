@@ -1,5 +1,5 @@
 /** Finds stale reads of a register: reads that returned a value which had already been replaced. */
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import { registerValue } from "./models.ts";
 
 export interface Regression {

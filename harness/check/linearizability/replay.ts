@@ -1,7 +1,7 @@
 /** A fast path for keys without concurrent operations, which have only one possible order. */
 
 import { unreachable } from "../../support/errors.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import { listValue, registerValue } from "./models.ts";
 
 /** True if the operations are sequential and consistent. False means the search must decide. */

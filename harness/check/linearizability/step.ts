@@ -4,7 +4,7 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 
 /** Stands for every state that no operation observed. */
 export const UNSEEN = -1;

@@ -4,8 +4,8 @@
  * whatever is appended to it, so all such strings share the state `UNSEEN`.
  */
 
-import type { Operation } from "../operations.ts";
-import { partitionPoint } from "../stats.ts";
+import type { Operation } from "../shared/operations.ts";
+import { partitionPoint } from "../shared/stats.ts";
 import { type Model, registerValue, together } from "./models.ts";
 import { createPending } from "./pending.ts";
 import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";

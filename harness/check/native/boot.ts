@@ -6,7 +6,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { BootPlan } from "../../record/members.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { grouped } from "../wording.ts";
+import { grouped } from "../shared/wording.ts";
 import { guestStarts } from "./guest-starts.ts";
 
 type Members = BootPlan["members"];

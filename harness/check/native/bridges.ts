@@ -4,8 +4,8 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import type { AnyOperation } from "../operations.ts";
-import { summarize } from "../stats.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { summarize } from "../shared/stats.ts";
 
 type Span = readonly [from: Micros, to: Micros];
 

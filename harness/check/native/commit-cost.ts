@@ -4,7 +4,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 
 export interface CommitCost {
   readonly flushesPerCommit: number | null;

@@ -4,7 +4,7 @@
  */
 import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 import { READS } from "./commit-cost.ts";
 import { guestStarts } from "./guest-starts.ts";
 

@@ -4,7 +4,7 @@
  */
 import { type EventOf, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { counted } from "../wording.ts";
+import { counted } from "../shared/wording.ts";
 
 /** Docker's rule: a container that has run for this long has started, and its back-off resets. */
 export const STARTED_AFTER_US = 10_000_000;

@@ -6,7 +6,7 @@ import { eventsNamed, isEvent, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { faultsOf, isAnnouncement } from "../events.ts";
+import { faultsOf, isAnnouncement } from "../shared/events.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
 import {

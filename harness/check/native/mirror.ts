@@ -10,9 +10,9 @@ import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
 import { byTime } from "../recovery/gaps.ts";
-import { describeUnreachedGuest } from "../unreached-guest.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
+import { describeUnreachedGuest } from "./unreached-guest.ts";
 
 interface Period {
   readonly from: Micros;

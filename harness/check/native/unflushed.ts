@@ -6,7 +6,7 @@ import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { counted, grouped } from "../wording.ts";
+import { counted, grouped } from "../shared/wording.ts";
 
 /** Empty unless writes were lost, and the record has the guest's volumes. */
 export function describeUnflushed(

@@ -8,7 +8,7 @@
  */
 import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { nameOf } from "../events.ts";
+import { nameOf } from "../shared/events.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 
 /** Event of the harness: an operator is about to ask something of a host (`op`, `on`, `keep`). */

@@ -7,7 +7,7 @@ import type { CurvePoint, DivergenceOverTime } from "../../record/divergence.ts"
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Divergence, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { BLOCK_BYTES } from "../disk/disk-image.ts";
-import { faultsOf } from "../events.ts";
+import { faultsOf } from "../shared/events.ts";
 import { type ExposedWrites, exposedWrites } from "./exposed-writes.ts";
 
 export interface DivergenceCurve {

@@ -9,9 +9,9 @@
 import { lagSamples } from "../../record/dr-lag.ts";
 import { isEvent } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { nameOf } from "../events.ts";
-import { partitionPoint } from "../stats.ts";
-import { describeUnreachedGuest } from "../unreached-guest.ts";
+import { describeUnreachedGuest } from "../native/unreached-guest.ts";
+import { nameOf } from "../shared/events.ts";
+import { partitionPoint } from "../shared/stats.ts";
 import { areSplit, solePeriods, unbroken } from "./sole-periods.ts";
 import { isChange, type Served, servingHost } from "./split-sides.ts";
 

@@ -13,7 +13,7 @@
 
 import type { StoredEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { nameOf, numberField, textField } from "../events.ts";
+import { nameOf, numberField, textField } from "../shared/events.ts";
 
 /** A host's right to run standalone. */
 export interface Right {

@@ -15,10 +15,10 @@
 import { RECOVERY_HOST } from "../../record/dr.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { nameOf, numberField, textField } from "../events.ts";
-import { describeUnreachedGuest } from "../unreached-guest.ts";
+import { describeUnreachedGuest } from "../native/unreached-guest.ts";
+import { nameOf, numberField, textField } from "../shared/events.ts";
+import { milliseconds } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
-import { milliseconds } from "../wording.ts";
 import { grantedRights, type Right } from "./granted-rights.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 

@@ -8,7 +8,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { nameOf, numberField, textField } from "../events.ts";
+import { nameOf, numberField, textField } from "../shared/events.ts";
 
 /** A standalone generation of one host. */
 export interface SolePeriod {

@@ -10,13 +10,13 @@
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { type DurabilityFigures, durabilityOf, isChecked } from "../durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
-import { nameOf } from "../events.ts";
 import {
   judgeLinearizability,
   type LinearizabilityFigures,
   type LinearizabilityOptions,
 } from "../linearizability/linearizability.ts";
-import type { Operation } from "../operations.ts";
+import { nameOf } from "../shared/events.ts";
+import type { Operation } from "../shared/operations.ts";
 import { composeVerdict } from "../verdict.ts";
 import type { SolePeriod, Split } from "./sole-periods.ts";
 

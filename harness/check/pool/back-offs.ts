@@ -5,7 +5,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { faultsOf, healedAt } from "../events.ts";
+import { faultsOf, healedAt } from "../shared/events.ts";
 import { guestSpansIn } from "../timeline/guest-time.ts";
 import { hostOf, type PoolPeriod, type Span } from "./periods.ts";
 

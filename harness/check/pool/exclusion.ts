@@ -5,7 +5,7 @@
  * storage accepts only a VM's latest fencing token.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, healedAt, nameOf, numberField, textField } from "../events.ts";
+import { faultsOf, healedAt, nameOf, numberField, textField } from "../shared/events.ts";
 
 /** One boot of a VM, and the period in which it could execute. */
 interface Instance {

@@ -5,8 +5,14 @@
  */
 import { linesOfVm } from "../../record/by-vm.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { type Disruption, type FaultInstant, faultsOf, healedAt, nameOf } from "../events.ts";
-import { operationsOf } from "../operations.ts";
+import {
+  type Disruption,
+  type FaultInstant,
+  faultsOf,
+  healedAt,
+  nameOf,
+} from "../shared/events.ts";
+import { operationsOf } from "../shared/operations.ts";
 
 export interface PoolRecord {
   readonly lines: readonly HistoryLine[];

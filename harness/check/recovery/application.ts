@@ -1,9 +1,9 @@
 /** The figures of a fault that exist only where requests went through a user's application. */
 import { eventsNamed } from "../../record/events.ts";
 import type { FailedReplies, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
-import { failuresIn } from "../failures.ts";
-import { phaseStart } from "../operations.ts";
-import { commonestFirst } from "../stats.ts";
+import { failuresIn } from "../clients/failures.ts";
+import { phaseStart } from "../shared/operations.ts";
+import { commonestFirst } from "../shared/stats.ts";
 import { byTime } from "./gaps.ts";
 
 type Figures = Pick<Recovery, "applicationWaitMs" | "replies">;

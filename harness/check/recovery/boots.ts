@@ -4,9 +4,9 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, healedAt, isAnnouncement, nameOf } from "../events.ts";
-import { siteClocksIn } from "../site-clocks.ts";
-import { milliseconds } from "../wording.ts";
+import { faultsOf, healedAt, isAnnouncement, nameOf } from "../shared/events.ts";
+import { milliseconds } from "../shared/wording.ts";
+import { siteClocksIn } from "../sites/site-clocks.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 
 /** From its start until the host or a switch reports its announcement. */

@@ -5,7 +5,7 @@
 import { concerns } from "../../record/by-vm.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, healedAt } from "../events.ts";
+import { faultsOf, healedAt } from "../shared/events.ts";
 import { firstReturnIn, RedundancyReports } from "./redundancy-reports.ts";
 
 /** It leaves every host running and every link up, so a failover during it mistakes slow for dead. */

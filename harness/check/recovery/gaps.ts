@@ -3,7 +3,7 @@
  * time between two acknowledged client operations.
  */
 import type { Micros } from "../../record/types.ts";
-import { partitionPoint } from "../stats.ts";
+import { partitionPoint } from "../shared/stats.ts";
 
 /** A period without an acknowledgement, for all clients or for one. */
 export interface Gap {

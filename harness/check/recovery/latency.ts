@@ -5,8 +5,8 @@
  * before the first fault.
  */
 import type { FaultLatency, Latency, Micros } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
-import { partitionPoint, summarize } from "../stats.ts";
+import type { Operation } from "../shared/operations.ts";
+import { partitionPoint, summarize } from "../shared/stats.ts";
 import { byTime } from "./gaps.ts";
 
 /** The probe's usual timeout. Availability counts only replies within it. */

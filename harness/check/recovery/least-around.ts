@@ -4,7 +4,7 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import { partitionPoint } from "../stats.ts";
+import { partitionPoint } from "../shared/stats.ts";
 
 interface Sample {
   readonly at: Micros;

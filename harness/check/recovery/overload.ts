@@ -5,9 +5,9 @@
  * rate) before the first fault. That baseline phase is recorded as `calm`.
  */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
-import { phaseStart } from "../operations.ts";
-import { isQueueGrowing } from "../queueing.ts";
-import { percentile } from "../stats.ts";
+import { isQueueGrowing } from "../clients/queueing.ts";
+import { phaseStart } from "../shared/operations.ts";
+import { percentile } from "../shared/stats.ts";
 import { RESOLUTION_MAX_MS } from "./recovery.ts";
 
 /** Limit for the p90 of the clients' worst event-loop lag per 100 ms. */

@@ -4,8 +4,8 @@
  */
 import type { CallPeriod, OwnCalls } from "../../record/own-calls.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, healedAt } from "../events.ts";
-import { commonestFirst, percentile, summarize } from "../stats.ts";
+import { faultsOf, healedAt } from "../shared/events.ts";
+import { commonestFirst, percentile, summarize } from "../shared/stats.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 import { PROBE_DEADLINE_US } from "./latency.ts";
 import { lengthOutside, pausesIn } from "./pauses.ts";

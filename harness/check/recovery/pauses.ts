@@ -4,7 +4,7 @@
  * A write-back between two faults holds up the guest's own flushes.
  */
 import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 
 export interface Pause extends Gap {

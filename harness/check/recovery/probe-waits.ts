@@ -4,8 +4,8 @@
  * connection while the others are served.
  */
 import type { HistoryLine, Micros } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
-import { percentile } from "../stats.ts";
+import type { Operation } from "../shared/operations.ts";
+import { percentile } from "../shared/stats.ts";
 import type { FaultWindow, Gap } from "./gaps.ts";
 import { leastAround } from "./least-around.ts";
 

@@ -10,11 +10,11 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
+import { withSkippedSlots } from "../clients/held-slots.ts";
 import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
-import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
-import { withSkippedSlots } from "../held-slots.ts";
-import { type Operation, phaseStart } from "../operations.ts";
-import { type Summary, summarize as summaryOf } from "../stats.ts";
+import { type FaultInstant, faultsOf, healedAt } from "../shared/events.ts";
+import { type Operation, phaseStart } from "../shared/operations.ts";
+import { type Summary, summarize as summaryOf } from "../shared/stats.ts";
 import { applicationMeter } from "./application.ts";
 import { hasServicesInFront, rebootsIn, ruleBrokenByReply } from "./boots.ts";
 import { downtimeOf, tallyOf } from "./downtime.ts";

@@ -4,7 +4,7 @@
  * For other systems the harness records the event `redundancy`.
  */
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { isAnnouncement, nameOf } from "../events.ts";
+import { isAnnouncement, nameOf } from "../shared/events.ts";
 
 export interface RedundancyChange {
   readonly at: Micros;

@@ -5,7 +5,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, Recovery, RunEvent } from "../../record/types.ts";
-import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
+import { type FaultInstant, faultsOf, healedAt } from "../shared/events.ts";
 import { withoutClientNetwork } from "./client-network.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 import { type RedundancyChange, RedundancyReports } from "./redundancy-reports.ts";

@@ -3,7 +3,7 @@
  * fixed-rate client skipped because too many were unanswered.
  */
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
+import type { Operation } from "../shared/operations.ts";
 import type { During, Gap } from "./gaps.ts";
 
 export type Lag = Extract<HistoryLine, { readonly type: "lag" }>;

@@ -1,7 +1,7 @@
 /** Sorts the probe's operations by site, and finds the gaps and waits that follow each fault. */
 import { eventsNamed } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { type Operation, phaseStart } from "../operations.ts";
+import { type Operation, phaseStart } from "../shared/operations.ts";
 import type { Boot } from "./boots.ts";
 import {
   byTime,

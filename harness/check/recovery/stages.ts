@@ -6,7 +6,7 @@
  * Either way it then announces the VM: it tells the network switches to send it the clients.
  */
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
-import { type FaultInstant, isAnnouncement, nameOf } from "../events.ts";
+import { type FaultInstant, isAnnouncement, nameOf } from "../shared/events.ts";
 import type { Gap } from "./gaps.ts";
 import { memberStagesOf } from "./member-stages.ts";
 

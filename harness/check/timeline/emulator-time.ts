@@ -6,10 +6,10 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
-import { sentAtOf } from "../held-slots.ts";
-import { phaseStart } from "../operations.ts";
+import { sentAtOf } from "../clients/held-slots.ts";
 import { byTime, type Gap, joined, lengthOf } from "../recovery/gaps.ts";
 import { outside } from "../recovery/pauses.ts";
+import { phaseStart } from "../shared/operations.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
 interface Wait extends Gap {

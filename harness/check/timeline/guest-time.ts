@@ -5,10 +5,10 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { faultsOf, guestHostOf, isAnnouncement, nameOf } from "../events.ts";
 import { guestStarts } from "../native/guest-starts.ts";
 import { solePeriods, unbroken } from "../pair/sole-periods.ts";
 import { type Gap, joined } from "../recovery/gaps.ts";
+import { faultsOf, guestHostOf, isAnnouncement, nameOf } from "../shared/events.ts";
 
 export interface GuestState {
   readonly host: string;

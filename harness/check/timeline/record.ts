@@ -1,8 +1,8 @@
 /** The part of a run's record that the timeline is made from. */
 import type { BedName } from "../../record/beds.ts";
 import type { HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
-import type { Operation } from "../operations.ts";
 import type { Gap } from "../recovery/gaps.ts";
+import type { Operation } from "../shared/operations.ts";
 
 export interface TimedRecord {
   readonly plan: {

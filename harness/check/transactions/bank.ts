@@ -1,7 +1,7 @@
 /** Checks transfers between accounts: every read shows the same total, and none is lost. */
 import type { Json } from "../../record/types.ts";
 import type { Checker } from "../checker.ts";
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 import {
   isCollection,
   isNumber,
@@ -10,8 +10,8 @@ import {
   sumOf,
   textOf,
   withType,
-} from "../values.ts";
-import { counted, grouped } from "../wording.ts";
+} from "../shared/values.ts";
+import { counted, grouped } from "../shared/wording.ts";
 import { nameOf } from "./lists.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** Finds one dependency cycle of each class, and explains each of its steps. */
 import type { CycleStep } from "../../record/types.ts";
-import type { AnyOperation } from "../operations.ts";
-import { grouped } from "../wording.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { grouped } from "../shared/wording.ts";
 import type { Anomaly, AnomalyName, Examples } from "./anomalies.ts";
 import { addImpliedOrder, addRealTime, type Dependencies, type Evidence } from "./dependencies.ts";
 import { EDGE, type Edge, Graph } from "./graph.ts";

@@ -2,7 +2,7 @@
  * Infers which transaction must precede which. `ww`: the second appended after the first. `wr`: the
  * second read the first's append. `rw`: the first read a list without the second's append.
  */
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 import type { Examples } from "./anomalies.ts";
 import { EDGE, type Edge, Graph } from "./graph.ts";
 import { type Append, type Element, nameOf } from "./lists.ts";

@@ -5,9 +5,9 @@
  */
 import { choiceNamed } from "../../support/input/choices.ts";
 import type { Checker, Finding } from "../checker.ts";
-import type { AnyOperation } from "../operations.ts";
-import { changedType } from "../values.ts";
-import { counted } from "../wording.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { changedType } from "../shared/values.ts";
+import { counted } from "../shared/wording.ts";
 import {
   ANOMALIES,
   type Anomaly,

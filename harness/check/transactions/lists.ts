@@ -1,7 +1,7 @@
 /** Collects the appends and reads of each list from a history of list-append transactions. */
 import type { Json } from "../../record/types.ts";
-import type { AnyOperation } from "../operations.ts";
-import { isCollection, isList, keywordOf, textOf } from "../values.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { isCollection, isList, keywordOf, textOf } from "../shared/values.ts";
 import type { Examples } from "./anomalies.ts";
 
 /** A key or an element, as the text of its value. A number stands for its own text. */

@@ -4,8 +4,8 @@
  */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { Checker, Finding } from "../checker.ts";
-import { faultsOf } from "../events.ts";
-import type { AnyOperation } from "../operations.ts";
+import { faultsOf } from "../shared/events.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 
 export const openTransactionChecker: Checker = {
   name: "open-transaction",

@@ -1,8 +1,8 @@
 /** Checks a set that clients only add to: its last read holds exactly what may have been added. */
 import type { Checker } from "../checker.ts";
-import type { AnyOperation } from "../operations.ts";
-import { changedType, membersOf, textOf } from "../values.ts";
-import { counted, grouped } from "../wording.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { changedType, membersOf, textOf } from "../shared/values.ts";
+import { counted, grouped } from "../shared/wording.ts";
 
 const EXAMPLES = 5;
 

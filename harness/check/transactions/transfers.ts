@@ -5,8 +5,8 @@
 
 import type { Json } from "../../record/types.ts";
 import type { Checker } from "../checker.ts";
-import type { AnyOperation } from "../operations.ts";
-import { counted } from "../wording.ts";
+import type { AnyOperation } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 
 /** Compares the final balances with the opening ones and the transfers in between. */
 export const transfersChecker: Checker = {

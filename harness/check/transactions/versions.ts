@@ -2,7 +2,7 @@
  * Recovers the order of each list's versions. A list only grows, so its longest read gives the
  * order of the appends, and every other read must be a prefix of it.
  */
-import type { AnyOperation } from "../operations.ts";
+import type { AnyOperation } from "../shared/operations.ts";
 import type { AnomalyName, Examples } from "./anomalies.ts";
 import { type Append, type Element, type List, nameOf, type Read } from "./lists.ts";
 

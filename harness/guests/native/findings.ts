@@ -5,7 +5,6 @@
 
 import { isChecked } from "../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../check/durability/read-back.ts";
-import { resetsIn } from "../../check/events.ts";
 import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
 import { remarksOnBoot } from "../../check/native/boot.ts";
 import { describeBridges } from "../../check/native/bridges.ts";
@@ -17,10 +16,11 @@ import { guestStarts } from "../../check/native/guest-starts.ts";
 import { checkMembers } from "../../check/native/members.ts";
 import { checkMirror } from "../../check/native/mirror.ts";
 import { describeLostFiles, describeUnflushed } from "../../check/native/unflushed.ts";
-import { allOperationsOf } from "../../check/operations.ts";
+import { describeUnreachedGuest } from "../../check/native/unreached-guest.ts";
 import { baselineOf } from "../../check/recovery/site-probes.ts";
-import { describeUnreachedGuest } from "../../check/unreached-guest.ts";
-import { grouped } from "../../check/wording.ts";
+import { resetsIn } from "../../check/shared/events.ts";
+import { allOperationsOf } from "../../check/shared/operations.ts";
+import { grouped } from "../../check/shared/wording.ts";
 import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import { escapeControls } from "../../support/input/escape.ts";

@@ -6,9 +6,9 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { topologyOf } from "../../bed/local/address-plan.ts";
-import { leadersIn } from "../../check/leaders.ts";
-import { checkProxied } from "../../check/proxied.ts";
-import { counted } from "../../check/wording.ts";
+import { leadersIn } from "../../check/servers/leaders.ts";
+import { checkProxied } from "../../check/servers/proxied.ts";
+import { counted } from "../../check/shared/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type {
   Contender,

@@ -12,8 +12,8 @@ import {
   isBehind,
   type Value,
   type WrittenKeys,
-} from "../../check/copies.ts";
-import { counted } from "../../check/wording.ts";
+} from "../../check/servers/copies.ts";
+import { counted } from "../../check/shared/wording.ts";
 import type { AuditFields } from "../../record/event-fields.ts";
 import { messageOf } from "../../support/errors.ts";
 import { discard, inTime } from "../../workload/clients/driver-session.ts";

@@ -2,9 +2,10 @@
  * Queries each server after a run's final reads. It compares the servers' copies of the data, calls
  * each checker's `ask`, and records the results as events.
  */
-import { WrittenKeys } from "../../check/copies.ts";
+
 import { AUDIT } from "../../check/disk/audit-event.ts";
-import type { Operation } from "../../check/operations.ts";
+import { WrittenKeys } from "../../check/servers/copies.ts";
+import type { Operation } from "../../check/shared/operations.ts";
 import type { Examination } from "../../rig/system.ts";
 import { messageOf } from "../../support/errors.ts";
 import { toJson } from "../../workload/choice.ts";

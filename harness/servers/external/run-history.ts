@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { checkWrites } from "../../check/durability/read-back.ts";
-import { type Operation, operationsOf } from "../../check/operations.ts";
-import { commonestFirst } from "../../check/stats.ts";
+import { type Operation, operationsOf } from "../../check/shared/operations.ts";
+import { commonestFirst } from "../../check/shared/stats.ts";
 import { historyLines } from "../../record/reader.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import type { HistoryLine } from "../../record/types.ts";

@@ -4,10 +4,11 @@
  * fault on which nothing depended proves nothing, so its run is `unknown` ("not exercised").
  * findings.ts calls `exerciseOf`. See docs/reference/compose-files.md.
  */
-import { faultsOf } from "../../check/events.ts";
-import { failuresIn, tally } from "../../check/failures.ts";
-import { phaseStart } from "../../check/operations.ts";
+
+import { failuresIn, tally } from "../../check/clients/failures.ts";
 import { overloadIn } from "../../check/recovery/overload.ts";
+import { faultsOf } from "../../check/shared/events.ts";
+import { phaseStart } from "../../check/shared/operations.ts";
 import { CLIENT_NODES } from "../../docker/file/stack.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { Flow, Traffic } from "../../record/traffic.ts";

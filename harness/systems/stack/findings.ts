@@ -5,9 +5,9 @@
  */
 
 import type { ContainerBed } from "../../bed/containers/bed.ts";
-import { leadersIn } from "../../check/leaders.ts";
-import { crashesIn } from "../../check/quotes.ts";
-import { counted } from "../../check/wording.ts";
+import { crashesIn } from "../../check/logs/quotes.ts";
+import { leadersIn } from "../../check/servers/leaders.ts";
+import { counted } from "../../check/shared/wording.ts";
 import { keepsData } from "../../docker/file/kinds.ts";
 import { JOB_HINT, type Stack } from "../../docker/file/stack.ts";
 import { eventsNamed } from "../../record/events.ts";

@@ -7,7 +7,7 @@
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { notReady } from "../../bed/containers/engine/start-up.ts";
 import { flowsBetween } from "../../bed/containers/network/flows.ts";
-import { faultsOf } from "../../check/events.ts";
+import { faultsOf } from "../../check/shared/events.ts";
 import { networkOwner } from "../../docker/file/deployment.ts";
 import { CLIENT_NODES, JOB_HINT, type Stack, type StackNode } from "../../docker/file/stack.ts";
 import type { Micros } from "../../record/types.ts";

@@ -4,10 +4,10 @@
  */
 import { join } from "node:path";
 import { CONTAINER_LOG } from "../../bed/compose/agent-protocol.ts";
-import { nameOf } from "../../check/events.ts";
 import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
 import { remedyOf } from "../../check/native/guest-start.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
+import { nameOf } from "../../check/shared/events.ts";
 import { ACCELERATOR } from "../../guests/image/accelerator.ts";
 import { EMULATED_PROCESSOR } from "../../guests/image/qemu.ts";
 import type { HostedProgram } from "../../guests/native/contract.ts";

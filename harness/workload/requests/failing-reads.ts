@@ -3,7 +3,7 @@
  * the read-back. The probe only writes, so it misses an application that takes writes
  * again but can no longer read them, as after one corrupt file among many.
  */
-import { counted } from "../../check/wording.ts";
+import { counted } from "../../check/shared/wording.ts";
 import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { RequestDetails } from "../../record/request-details.ts";
 import { messageOf } from "../../support/errors.ts";

@@ -5,7 +5,7 @@
  */
 
 import { randomInt } from "node:crypto";
-import { countsOf } from "../../check/stats.ts";
+import { countsOf } from "../../check/shared/stats.ts";
 import { entriesOf, parseJson } from "./json.ts";
 
 /**

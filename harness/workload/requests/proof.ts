@@ -4,7 +4,7 @@
  * that returns all writes, must also hold a burst of them.
  */
 
-import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/rate-limit.ts";
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/clients/rate-limit.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type Exchange, lacking, type Write } from "./application.ts";
 import { isSuccess } from "./expectations.ts";

@@ -4,7 +4,7 @@
  * that it serves at once without refusing any. They are counted, so no time decides the result.
  */
 
-import { TOO_MANY_REQUESTS } from "../../check/rate-limit.ts";
+import { TOO_MANY_REQUESTS } from "../../check/clients/rate-limit.ts";
 import type { EventFields } from "../../record/event-fields.ts";
 import { messageOf } from "../../support/errors.ts";
 import type { WithCopy } from "./capacity.ts";

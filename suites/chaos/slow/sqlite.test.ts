@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import type { AnyOperation } from "../../../harness/check/operations.ts";
+import type { AnyOperation } from "../../../harness/check/shared/operations.ts";
 import { openTransactionChecker } from "../../../harness/check/transactions/open-transaction.ts";
 import type { Json, RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
-import { allOperationsOf } from "../../../harness/check/operations.ts";
+import { allOperationsOf } from "../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { exampleIn } from "../../support/guide.ts";

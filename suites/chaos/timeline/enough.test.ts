@@ -8,7 +8,7 @@ import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
-import { phaseStart } from "../../../harness/check/operations.ts";
+import { phaseStart } from "../../../harness/check/shared/operations.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 
 const KILL = { atMs: 0, fault: "kill-host", on: "active" };

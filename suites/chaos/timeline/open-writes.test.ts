@@ -1,8 +1,8 @@
 /** The probe's limit on open writes, against models of an application under the emulator. */
 import t from "tap";
 import { interruptedWrites } from "../../../harness/check/durability/interrupted.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 import type { Ending } from "../../../harness/rig/connection.ts";
 import { probeWrite, startProbe } from "../../../harness/workload/probe.ts";

@@ -6,8 +6,8 @@
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";

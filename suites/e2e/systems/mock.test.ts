@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { allOperationsOf } from "../../../harness/check/operations.ts";
+import { allOperationsOf } from "../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { BIN, nodeIn, problemsOf, runIn } from "../../support/servers.ts";
 import { mockProject } from "./mock/project.ts";

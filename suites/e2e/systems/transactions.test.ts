@@ -1,7 +1,7 @@
 /** The SQL clients and workloads on single PostgreSQL and MariaDB servers. */
 import t, { type Test } from "tap";
 import type { Finding } from "../../../harness/check/checker.ts";
-import type { AnyOperation } from "../../../harness/check/operations.ts";
+import type { AnyOperation } from "../../../harness/check/shared/operations.ts";
 import type { NodeClient } from "../../../harness/servers/protocols/contract.ts";
 import { MysqlPool, mysql } from "../../../harness/servers/protocols/mysql.ts";
 import { postgres } from "../../../harness/servers/protocols/postgres.ts";

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import t, { type Test } from "tap";
-import { operationsOf } from "../../../harness/check/operations.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { parseHistoryLine } from "../../../harness/record/parse.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";
 import { type FakeGuest, startFakeGuest } from "../../harness/workload/fake-guest.ts";

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { quotesOf } from "../../../harness/check/quotes.ts";
+import { quotesOf } from "../../../harness/check/logs/quotes.ts";
 import type { Config } from "../../../harness/docker/file/deployment.ts";
 import { redactorOf } from "../../../harness/docker/file/secrets.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";

@@ -9,8 +9,8 @@
 
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { checkRealLinks } from "../../../harness/check/real-links.ts";
-import { siteClocksIn } from "../../../harness/check/site-clocks.ts";
+import { checkRealLinks } from "../../../harness/check/sites/real-links.ts";
+import { siteClocksIn } from "../../../harness/check/sites/site-clocks.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { pair } from "../../../harness/systems/pair/definition.ts";
 import { settled } from "../../chaos/quick/verdict/settled.ts";

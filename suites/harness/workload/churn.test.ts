@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
-import type { Operation } from "../../../harness/check/operations.ts";
+import type { Operation } from "../../../harness/check/shared/operations.ts";
 import { churn } from "../../../harness/workload/builtin/churn.ts";
 import type { Call } from "../../../harness/workload/contract.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";

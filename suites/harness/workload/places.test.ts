@@ -6,7 +6,7 @@
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { switchesOf } from "../../../harness/workload/places.ts";
 import { at, bench, guestOf, SPEC, workloadOf } from "./bench.ts";
 import { brokenRules, type Invoke, invokesIn, type KeptHistory } from "./kept-history.ts";

@@ -7,10 +7,10 @@
  * key in each fixed time slot. As in Jepsen, `info` marks an indeterminate operation.
  */
 import t from "tap";
+import { checkReplies } from "../../../harness/check/clients/replies.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
-import { checkReplies } from "../../../harness/check/replies.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { createConnection } from "../../../harness/workload/connection.ts";
 import { startClosedLoop } from "../../../harness/workload/loops.ts";
 import { PROBE_PERIOD_US } from "../../../harness/workload/probe.ts";

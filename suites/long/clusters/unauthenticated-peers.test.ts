@@ -13,7 +13,7 @@ import t from "tap";
 import { WebSocket } from "ws";
 import { startCluster } from "../../../chaos/index.ts";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 
 const FRAMES = 10_000;

@@ -8,8 +8,8 @@ import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import { runTempest, type Tempest } from "./tempest.ts";
 

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import t, { type Test } from "tap";
-import { checkIntegrity } from "../../../harness/check/integrity.ts";
+import { checkIntegrity } from "../../../harness/check/durability/integrity.ts";
 import type { BootBlock, Entry } from "../../../node/core/machine/entry.ts";
 import { createMachineFactory } from "../../../node/machine/machine.ts";
 import { sized } from "../../support/size.ts";

@@ -1,7 +1,7 @@
 /** Measures one VM image at Level 3 with two sizes of memory, against the same image at Level 2. */
 import { dirname, join } from "node:path";
 import type { Cluster, startCluster } from "../../../chaos/index.ts";
-import { summarize } from "../../../harness/check/stats.ts";
+import { summarize } from "../../../harness/check/shared/stats.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { longestOf } from "../../../reports/model/figures.ts";
 import {

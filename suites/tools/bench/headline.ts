@@ -3,7 +3,7 @@
  * system takes all its faults in one cluster. Needs the same tools as native.ts.
  */
 import { type ClusterOptions, startCluster, type Verdict } from "../../../chaos/index.ts";
-import { summarize } from "../../../harness/check/stats.ts";
+import { summarize } from "../../../harness/check/shared/stats.ts";
 import { spanOf } from "../../../reports/model/figures.ts";
 import { whole } from "../../../reports/model/format.ts";
 import type { Bench } from "./bench.ts";

@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Cluster } from "../../../chaos/index.ts";
-import { summarize } from "../../../harness/check/stats.ts";
+import { summarize } from "../../../harness/check/shared/stats.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { SEGMENT_BYTES } from "../../../node/qemu/network/frames.ts";
 import { addressOf, startVm } from "../../support/vm-cluster.ts";

@@ -1,6 +1,6 @@
 /** Resident memory of host processes, looked at from outside. */
 import { readFileSync } from "node:fs";
-import { percentile } from "../../../harness/check/stats.ts";
+import { percentile } from "../../../harness/check/shared/stats.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { fact, type Row } from "./row.ts";
 

@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { Cluster } from "../../../chaos/index.ts";
-import { median } from "../../../harness/check/stats.ts";
+import { median } from "../../../harness/check/shared/stats.ts";
 import type { Recovery } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { clientTool } from "../../support/plain-postgres.ts";

@@ -4,7 +4,7 @@
  */
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import type { HandFault } from "../../../chaos/plan/steps.ts";
-import { summarize } from "../../../harness/check/stats.ts";
+import { summarize } from "../../../harness/check/shared/stats.ts";
 import { postgres } from "../../../harness/guests/native/postgres.ts";
 import type { Bench } from "./bench.ts";
 import { figure, type Row } from "./row.ts";

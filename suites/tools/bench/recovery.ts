@@ -3,7 +3,7 @@
  * machine. CI runs it as suites/e2e/failover/recovery-time.test.ts.
  */
 import { type ClusterOptions, startCluster, type Verdict } from "../../../chaos/index.ts";
-import { summarize } from "../../../harness/check/stats.ts";
+import { summarize } from "../../../harness/check/shared/stats.ts";
 import { watchMachine } from "../../../harness/support/machine.ts";
 import { wasStarved } from "../../../harness/support/starvation.ts";
 import { spanOf } from "../../../reports/model/figures.ts";

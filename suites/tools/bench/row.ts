@@ -1,5 +1,5 @@
 /** One row of a benchmark: its result, and whether that meets its target. */
-import { type Summary, summarize } from "../../../harness/check/stats.ts";
+import { type Summary, summarize } from "../../../harness/check/shared/stats.ts";
 
 export type Statistic = "p50" | "p95" | "p99" | "max";
 

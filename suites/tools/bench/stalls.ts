@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import type { HandFault } from "../../../chaos/plan/steps.ts";
-import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
+import { type Operation, operationsOf } from "../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Bench } from "./bench.ts";

@@ -14,7 +14,7 @@ import { reserveProxiedNumber } from "../../../../harness/bed/local/cluster-numb
 import { proxyNameOf } from "../../../../harness/bed/local/link-names.ts";
 import type { ProxySource } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { spawnProxy } from "../../../../harness/bed/proxy/proxy-server.ts";
-import { summarize } from "../../../../harness/check/stats.ts";
+import { summarize } from "../../../../harness/check/shared/stats.ts";
 import {
   FINE_TIMER_MS,
   type MachineReading,

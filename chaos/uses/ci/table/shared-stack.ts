@@ -2,7 +2,7 @@
  * One stack of a service table: the running services of a compose file. Starting them takes longer
  * the more there are, so cells share a stack for as long as they pass.
  */
-import { counted } from "../../../../harness/check/wording.ts";
+import { counted } from "../../../../harness/check/shared/wording.ts";
 import { usesDisks } from "../../../../harness/record/cells.ts";
 import type { Spare } from "../../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";

@@ -4,7 +4,7 @@
  * the cluster, and `dr` is its disaster-recovery site.
  */
 
-import { percentile } from "../../../../harness/check/stats.ts";
+import { percentile } from "../../../../harness/check/shared/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../../harness/record/dr.ts";
 import type { RealRig } from "../../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../../harness/rig/sites.ts";

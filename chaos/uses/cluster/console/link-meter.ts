@@ -3,7 +3,7 @@
  * running cluster, pings through the link's proxy, so injected delays are included.
  */
 
-import { percentile } from "../../../../harness/check/stats.ts";
+import { percentile } from "../../../../harness/check/shared/stats.ts";
 import type { LinkName, RealRig } from "../../../../harness/rig/rig.ts";
 import { isCut } from "../../../faults/link-cuts.ts";
 

@@ -4,7 +4,7 @@
  * docs/reference/cluster.md has the periods.
  */
 
-import { median } from "../../../../harness/check/stats.ts";
+import { median } from "../../../../harness/check/shared/stats.ts";
 import type { Ending, SystemSession } from "../../../../harness/rig/connection.ts";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { BACK_OFF, type Pace, QUICK_FOR_MS } from "./pace.ts";

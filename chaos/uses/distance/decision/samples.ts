@@ -3,7 +3,7 @@
  * loss and of a busy machine.
  */
 import { quantileSorted } from "simple-statistics";
-import { isQueueGrowing } from "../../../../harness/check/queueing.ts";
+import { isQueueGrowing } from "../../../../harness/check/clients/queueing.ts";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import type { Estimate } from "../../../../reports/limits/curves.ts";
 import type {

@@ -4,7 +4,7 @@
  */
 import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { percentile } from "../../../../harness/check/stats.ts";
+import { percentile } from "../../../../harness/check/shared/stats.ts";
 import { usesRealSites } from "../../../../harness/record/beds.ts";
 import {
   type CpuTimes,

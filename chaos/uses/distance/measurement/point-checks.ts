@@ -7,7 +7,7 @@ import { sum } from "simple-statistics";
 import { concernOf } from "../../../../harness/check/concerns.ts";
 import { checkConsistentPrefix } from "../../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { isSimulated, usesRealSites } from "../../../../harness/record/beds.ts";
 import type {
   CheckResult,

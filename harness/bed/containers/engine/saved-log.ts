@@ -3,7 +3,7 @@
  * folder. A sample (`sampleOf`) becomes events, which failed checks quote and the report shows.
  */
 import { stripVTControlCharacters } from "node:util";
-import { isErrorLine } from "../../../check/error-lines.ts";
+import { isErrorLine } from "../../../check/logs/error-lines.ts";
 
 export interface StampedLine {
   /** By the engine's wall clock, in ms since 1970. */

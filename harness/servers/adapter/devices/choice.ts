@@ -4,7 +4,7 @@ import { realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as v from "valibot";
 import { requireMountTools } from "../../../bed/process/mount-tools.ts";
-import { counted } from "../../../check/wording.ts";
+import { counted } from "../../../check/shared/wording.ts";
 import type { EventFields } from "../../../record/event-fields.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";

@@ -9,9 +9,9 @@
  * and `open` needs a quorum service's grant. A grant's `holder` is the host that won it.
  */
 
-import { nameOf } from "../../../check/events.ts";
-import type { Operation } from "../../../check/operations.ts";
 import { byTime } from "../../../check/recovery/gaps.ts";
+import { nameOf } from "../../../check/shared/events.ts";
+import type { Operation } from "../../../check/shared/operations.ts";
 import { RECOVERY_HOST } from "../../../record/dr.ts";
 import type { Micros, RunEvent } from "../../../record/types.ts";
 import type { Impairment, VmRecord } from "../../../rig/definition.ts";

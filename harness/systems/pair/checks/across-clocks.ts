@@ -5,7 +5,7 @@
  * on one machine is checked once.
  */
 import type { RawResult } from "../../../check/checker.ts";
-import { extremeTimings } from "../../../check/site-clocks.ts";
+import { extremeTimings } from "../../../check/sites/site-clocks.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { VmFindings, VmRecord } from "../../../rig/definition.ts";
 

@@ -6,10 +6,14 @@
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
 import { checkLagBound } from "../../../check/dr/lag-bound.ts";
-import { withGivenUp } from "../../../check/loss.ts";
-import { type AnyOperation, allOperationsOf, phaseStart } from "../../../check/operations.ts";
+import { withGivenUp } from "../../../check/durability/loss.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
-import { summarize } from "../../../check/stats.ts";
+import {
+  type AnyOperation,
+  allOperationsOf,
+  phaseStart,
+} from "../../../check/shared/operations.ts";
+import { summarize } from "../../../check/shared/stats.ts";
 import { guardChecker, notJudged } from "../../../check/verdict.ts";
 import { lagSamples, staleAt } from "../../../record/dr-lag.ts";
 import type { CheckResult, VerdictDocument } from "../../../record/types.ts";

@@ -6,9 +6,9 @@
  * or its application takes does not count (check/owners/guest-time.ts).
  */
 
-import type { Operation } from "../../../check/operations.ts";
 import { byTime } from "../../../check/recovery/gaps.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
+import type { Operation } from "../../../check/shared/operations.ts";
 import { guestSpansIn } from "../../../check/timeline/guest-time.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
 import { bootMsOf } from "../../../guests/registry.ts";

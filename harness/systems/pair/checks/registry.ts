@@ -4,7 +4,7 @@
  * see (split.ts, dr.ts).
  */
 
-import { withDiscarded } from "../../../check/loss.ts";
+import { withDiscarded } from "../../../check/durability/loss.ts";
 import { checkChoices } from "../../../check/pair/choices.ts";
 import { checkOneRunner } from "../../../check/pair/one-runner.ts";
 import { findSplit, solePeriods } from "../../../check/pair/sole-periods.ts";

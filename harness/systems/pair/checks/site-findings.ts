@@ -1,6 +1,6 @@
 /** The check, warnings and notes that a verdict adds for a run on the user's own sites. */
-import { checkRealLinks, unplannedOutagesIn } from "../../../check/real-links.ts";
-import { siteClocksIn } from "../../../check/site-clocks.ts";
+import { checkRealLinks, unplannedOutagesIn } from "../../../check/sites/real-links.ts";
+import { siteClocksIn } from "../../../check/sites/site-clocks.ts";
 import type { SystemFindings, SystemRecord } from "../../../rig/definition.ts";
 import { timingOf } from "../../../rig/sites.ts";
 

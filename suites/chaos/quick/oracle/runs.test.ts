@@ -4,8 +4,8 @@ import fc from "fast-check";
 import t from "tap";
 import { durabilityOf } from "../../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../../harness/check/durability/read-back.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import {
   APPLICATIONS,

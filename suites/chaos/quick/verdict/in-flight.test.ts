@@ -3,7 +3,7 @@ import fc from "fast-check";
 import t from "tap";
 import { evidenceOfRun } from "../../../../chaos/run/judge-run.ts";
 import { checkUnfinishedWrites } from "../../../../chaos/run/verdict/steps.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { PLAN } from "./settled.ts";
 

@@ -11,7 +11,7 @@ import { planRun } from "../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../chaos/plan/scenario.ts";
 import { evidenceOfRun } from "../../../../chaos/run/judge-run.ts";
 import { vmRecordOf } from "../../../../chaos/run/verdict/facts.ts";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { periodsOf } from "../../../../harness/systems/pair/checks/able-hosts.ts";
 import {

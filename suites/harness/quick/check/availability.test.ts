@@ -3,8 +3,8 @@
  * the first fault that succeed within 2 s.
  */
 import t from "tap";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 
 const FAULT_AT = 1_000_000;

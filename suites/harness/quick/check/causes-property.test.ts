@@ -7,7 +7,7 @@ import t from "tap";
 import { describeIncidents } from "../../../../harness/check/causes/describe.ts";
 import type { FaultPeriod, Incident } from "../../../../harness/check/causes/incidents.ts";
 import { lossesIn } from "../../../../harness/check/causes/losses.ts";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
 import { sized } from "../../../support/size.ts";

@@ -9,7 +9,7 @@ import { lossesIn } from "../../../../harness/check/causes/losses.ts";
 import { staleReadsIn } from "../../../../harness/check/causes/stale-reads.ts";
 import { describeTally, sumOfTallies, tallyFaults } from "../../../../harness/check/fault-tally.ts";
 import { judgeLinearizability } from "../../../../harness/check/linearizability/linearizability.ts";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 
 type Span = readonly [fromMs: number, toMs: number];

@@ -7,14 +7,14 @@
 import t from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../../harness/check/invariants.ts";
-import { countOperations, operationsOf } from "../../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../../harness/check/pair/one-runner.ts";
 import {
   checkRecovery,
   type RecoveryFigures,
 } from "../../../../harness/check/recovery/recovery.ts";
 import { redundancyMeter } from "../../../../harness/check/recovery/redundancy.ts";
-import { percentile, summarize } from "../../../../harness/check/stats.ts";
+import { countOperations, operationsOf } from "../../../../harness/check/shared/operations.ts";
+import { percentile, summarize } from "../../../../harness/check/shared/stats.ts";
 import { composeVerdict, EXIT_STATUS, guardChecker } from "../../../../harness/check/verdict.ts";
 import { readEvents, readHistory } from "../../../../harness/record/reader.ts";
 import type { CheckResult, HistoryLine, RunEvent } from "../../../../harness/record/types.ts";

@@ -7,7 +7,7 @@
 import t from "tap";
 import { runChecker } from "../../../../harness/check/checker.ts";
 import { checkConsistentPrefix } from "../../../../harness/check/dr/consistent-prefix.ts";
-import type { AnyOperation, Operation } from "../../../../harness/check/operations.ts";
+import type { AnyOperation, Operation } from "../../../../harness/check/shared/operations.ts";
 import { transfersChecker } from "../../../../harness/check/transactions/transfers.ts";
 import type { Json, RunEvent } from "../../../../harness/record/types.ts";
 

@@ -6,12 +6,12 @@
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import t from "tap";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import { overloadIn } from "../../../../harness/check/recovery/overload.ts";
 import {
   checkRecovery,
   type RecoveryFigures,
 } from "../../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { sized } from "../../../support/size.ts";
 

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import t from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
-import type { Operation, OperationEnd } from "../../../../harness/check/operations.ts";
+import type { Operation, OperationEnd } from "../../../../harness/check/shared/operations.ts";
 
 const ATTEMPTS = fc.array(
   fc.record({

@@ -5,7 +5,7 @@ import { checkHistory } from "../../../../harness/check/history/check-history.ts
 import { parseHistory } from "../../../../harness/check/history/formats.ts";
 import { isObservation } from "../../../../harness/check/history/hints.ts";
 import { judgeLinearizability } from "../../../../harness/check/linearizability/linearizability.ts";
-import { type Operation, operationsOf } from "../../../../harness/check/operations.ts";
+import { type Operation, operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { fullSizeTest } from "../../../support/size.ts";
 import { drawsFrom } from "./generated-history.ts";
 import { toJepsen } from "./jepsen-writer.ts";

@@ -5,7 +5,7 @@ import {
   KEY_OPERATIONS_MAX,
 } from "../../../../harness/check/linearizability/growing-history.ts";
 import { judgeLinearizability } from "../../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine } from "../../../../harness/record/types.ts";
 import { generateHistory, timeOf } from "./generated-history.ts";
 import { nearlyRightHistory } from "./small-history.ts";

@@ -3,8 +3,8 @@
  * a connection may be reset only when the VM loses its memory, and must work at the end.
  */
 import t from "tap";
-import { checkIdleClients } from "../../../../harness/check/idle-clients.ts";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import { checkIdleClients } from "../../../../harness/check/clients/idle-clients.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import { asRunEvent } from "../../../../harness/record/events.ts";
 
 /** A successful ping by the idle client. `connection` counts up each time that it reconnects. */

@@ -1,7 +1,7 @@
 /** The lag that the hosts' reports add up to, and its check against the clients' history. */
 import t from "tap";
 import { checkLagBound } from "../../../../harness/check/dr/lag-bound.ts";
-import type { AnyOperation } from "../../../../harness/check/operations.ts";
+import type { AnyOperation } from "../../../../harness/check/shared/operations.ts";
 import { lagSamples, staleAt } from "../../../../harness/record/dr-lag.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { STALE_LAG_MS } from "../../../../node/core/dr/site.ts";

@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import { judgeLinearizability } from "../../../../harness/check/linearizability/linearizability.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { readHistory } from "../../../../harness/record/reader.ts";
 import type { HistoryLine } from "../../../../harness/record/types.ts";
 import { fullSizeTest, sampled, sized } from "../../../support/size.ts";

@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 
 const KILL: RunEvent = {

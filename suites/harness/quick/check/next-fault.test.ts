@@ -4,8 +4,8 @@
  * with a latency of 0.3 ms, and gets no reply for 230 ms after the second of two faults.
  */
 import t from "tap";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, Recovery, RunEvent } from "../../../../harness/record/types.ts";
 
 const END = 6_000_000;

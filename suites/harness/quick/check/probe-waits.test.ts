@@ -4,11 +4,11 @@
  * stalls for a while, and the others get replies after 0.3 ms.
  */
 import t from "tap";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import {
   checkRecovery,
   type RecoveryFigures,
 } from "../../../../harness/check/recovery/recovery.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 
 const END = 6_000_000;

@@ -1,6 +1,6 @@
 /** Latencies at a fixed rate show whether a queue grows. */
 import t from "tap";
-import { hasQueueChanged, isQueueGrowing } from "../../../../harness/check/queueing.ts";
+import { hasQueueChanged, isQueueGrowing } from "../../../../harness/check/clients/queueing.ts";
 
 const growsIn10s = (latencyOf: (index: number) => number): boolean =>
   isQueueGrowing(

@@ -1,8 +1,8 @@
 /** What must hold of each recovery, on the record of a real takeover with a boot of 25 s. */
 import t from "tap";
-import { operationsOf } from "../../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../../harness/check/recovery/recovery.ts";
 import { ruleBrokenByStages } from "../../../../harness/check/recovery/stages.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { HistoryLine, Recovery, RunEvent } from "../../../../harness/record/types.ts";
 import { recoveryView } from "../../../../reports/model/recovery.ts";
 import { readPinned } from "../../../chaos/quick/verdict/pinned-record.ts";

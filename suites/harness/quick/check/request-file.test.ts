@@ -6,7 +6,7 @@ import t from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { interruptedWrites } from "../../../../harness/check/durability/interrupted.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { parseHistoryLine } from "../../../../harness/record/parse.ts";
 import { sized } from "../../../support/size.ts";
 import { generate, type Run, type Stored } from "./request-histories.ts";

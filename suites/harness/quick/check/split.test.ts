@@ -13,7 +13,6 @@ import { auditFields, auditOf } from "../../../../harness/check/disk/audit-event
 import type { DiskBytes } from "../../../../harness/check/disk/disk-image.ts";
 import { auditDisks } from "../../../../harness/check/disk/divergence.ts";
 import { judgeLinearizability } from "../../../../harness/check/linearizability/linearizability.ts";
-import { type Operation, operationsOf } from "../../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../../harness/check/pair/one-runner.ts";
 import { findSplit, solePeriods } from "../../../../harness/check/pair/sole-periods.ts";
 import {
@@ -27,6 +26,7 @@ import {
   splitSides,
   writesBySide,
 } from "../../../../harness/check/pair/split-sides.ts";
+import { type Operation, operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { guardChecker } from "../../../../harness/check/verdict.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { buildDisk, type DiskPlan } from "./disk-builder.ts";

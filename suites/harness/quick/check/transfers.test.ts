@@ -3,7 +3,7 @@
  * whole. The total would not show that, so it checks each account's final balance.
  */
 import t from "tap";
-import type { AnyOperation } from "../../../../harness/check/operations.ts";
+import type { AnyOperation } from "../../../../harness/check/shared/operations.ts";
 import { transfersChecker } from "../../../../harness/check/transactions/transfers.ts";
 import type { Json } from "../../../../harness/record/types.ts";
 

@@ -4,8 +4,8 @@
  * clock is virtual.
  */
 import t from "tap";
-import { WrittenKeys } from "../../../../harness/check/copies.ts";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import { WrittenKeys } from "../../../../harness/check/servers/copies.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import { compareCopies } from "../../../../harness/servers/external/copies.ts";
 import type { NodeClient } from "../../../../harness/servers/protocols/contract.ts";
 import { fullSizeTest } from "../../../support/size.ts";

@@ -4,7 +4,7 @@
  * fakes, and the clock is virtual.
  */
 import t from "tap";
-import type { Operation } from "../../../../harness/check/operations.ts";
+import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import { type Examined, examine } from "../../../../harness/servers/external/examine.ts";
 
 const KEYS = 100;

@@ -6,7 +6,7 @@ import { buffer } from "node:stream/consumers";
 import type { Test } from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
-import { operationsOf } from "../../../../harness/check/operations.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";

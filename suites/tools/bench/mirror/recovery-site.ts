@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import pg from "pg";
 import { type Cluster, startCluster } from "../../../../chaos/index.ts";
-import { median } from "../../../../harness/check/stats.ts";
+import { median } from "../../../../harness/check/shared/stats.ts";
 import type { Bench } from "../bench.ts";
 import { fact, figure, type Row } from "../row.ts";
 import { withRecords } from "../scenario-batch.ts";

@@ -1,5 +1,5 @@
 /** Measures several subjects in turns, so that a ratio cancels the drift of the machine's speed. */
-import { summarize } from "../../../../harness/check/stats.ts";
+import { summarize } from "../../../../harness/check/shared/stats.ts";
 import { type FigureOptions, figure, type Row } from "../row.ts";
 
 /** One value for each subject in each round. An extra first round warms caches and compilers. */

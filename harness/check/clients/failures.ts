@@ -1,8 +1,8 @@
 /** Counts the failed requests of a run on a user's application, by HTTP status or kind of error. */
 
-import { ABORTED, type HistoryLine, type Micros, NOT_SENT } from "../record/types.ts";
-import { phaseStart } from "./operations.ts";
-import { commonestFirst } from "./stats.ts";
+import { ABORTED, type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
+import { phaseStart } from "../shared/operations.ts";
+import { commonestFirst } from "../shared/stats.ts";
 
 /**
  * The report's table of services and faults has room for this many labels in each entry. The rest

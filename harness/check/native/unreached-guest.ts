@@ -1,6 +1,6 @@
 /** Detects an application that served its requests without the protected service. */
-import { eventsNamed } from "../record/events.ts";
-import type { RunEvent } from "../record/types.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { RunEvent } from "../../record/types.ts";
 
 /**
  * Such as "app never connected to db", or null. Every connection to the guest passes a switch, which

@@ -2,7 +2,7 @@
  * Chooses what a run that did not pass quotes as evidence: the bodies of failed replies, and the
  * last error lines of each log. The record has hidden the secrets in both.
  */
-import { eventsNamed, type FieldsOf } from "../record/events.ts";
+import { eventsNamed, type FieldsOf } from "../../record/events.ts";
 import type {
   Crash,
   HistoryLine,
@@ -10,11 +10,11 @@ import type {
   Quote,
   RunEvent,
   VerdictDocument,
-} from "../record/types.ts";
+} from "../../record/types.ts";
+import { faultsOf } from "../shared/events.ts";
+import { commonestFirst } from "../shared/stats.ts";
 import { announcedWaitUs, type LogLine } from "./announced-retry.ts";
 import { isErrorLine } from "./error-lines.ts";
-import { faultsOf } from "./events.ts";
-import { commonestFirst } from "./stats.ts";
 
 /** These keep a finding on one screen. The report and the run folder have the rest. */
 const REPLIES_MAX = 2;

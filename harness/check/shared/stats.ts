@@ -1,6 +1,6 @@
 /** Statistics helpers for the checkers: percentiles, medians, counts and binary search. */
 
-import type { Latency } from "../record/types.ts";
+import type { Latency } from "../../record/types.ts";
 
 /** Nearest-rank percentile for `share` in (0, 1]: p95 of 20 is the 19th. Null if empty. */
 export function percentile(values: readonly number[], share: number): number | null {

@@ -3,8 +3,8 @@
  * checkers read. As in Jepsen, an operation ends as `ok`, `fail` or `info` (indeterminate).
  */
 
-import { isKeyValueResult } from "../record/parse.ts";
-import type { RequestDetails } from "../record/request-details.ts";
+import { isKeyValueResult } from "../../record/parse.ts";
+import type { RequestDetails } from "../../record/request-details.ts";
 import type {
   HistoryEvent,
   HistoryLine,
@@ -13,8 +13,8 @@ import type {
   Micros,
   OperationName,
   VerdictDocument,
-} from "../record/types.ts";
-import { HarnessError } from "../support/errors.ts";
+} from "../../record/types.ts";
+import { HarnessError } from "../../support/errors.ts";
 
 export type KeyValueResult = string | null | readonly string[];
 

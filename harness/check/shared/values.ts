@@ -6,7 +6,7 @@
  * A value is JSON, in which a number stands for the decimal that it prints as. What JSON cannot
  * hold (other numbers, keywords, sets) is an object with one reserved field.
  */
-import type { Json } from "../record/types.ts";
+import type { Json } from "../../record/types.ts";
 
 const MARK = "\0";
 const SET = `${MARK}set`;

@@ -1,6 +1,6 @@
 /** The one count of a run's lost writes, which its verdict, its gates and its reports share. */
-import type { Loss } from "../record/loss.ts";
-import type { CheckResult, VerdictDocument } from "../record/types.ts";
+import type { Loss } from "../../record/loss.ts";
+import type { CheckResult, VerdictDocument } from "../../record/types.ts";
 
 type Counted = Pick<VerdictDocument, "lost" | "checks" | "splitBrain">;
 

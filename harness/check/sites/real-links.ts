@@ -3,9 +3,9 @@
  * itself (event `link-silent`). The harness watches these links on connections that bypass its
  * fault-injecting proxies, so a fault of the plan is never the cause.
  */
-import { eventsNamed } from "../record/events.ts";
-import type { CheckResult, RunEvent } from "../record/types.ts";
-import { numberField } from "./events.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { numberField } from "../shared/events.ts";
 
 export interface UnplannedOutage {
   readonly forMs: number;

@@ -1,7 +1,7 @@
 /** Checks the result of SQLite's `PRAGMA integrity_check`, which the guest prints at each boot. */
-import type { CheckResult, RunEvent } from "../record/types.ts";
-import { textField } from "./events.ts";
-import { counted } from "./wording.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { textField } from "../shared/events.ts";
+import { counted } from "../shared/wording.ts";
 
 const name = "integrity";
 const INTACT = "integrity_check: ok";

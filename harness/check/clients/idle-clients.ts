@@ -2,9 +2,9 @@
  * Checks connections that stayed idle during the faults (harness/workload/loops.ts). One may
  * be reset only when the VM's memory is lost, and each must work at the end.
  */
-import type { CheckResult, RunEvent } from "../record/types.ts";
-import type { Operation } from "./operations.ts";
-import { counted } from "./wording.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import type { Operation } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 
 const name = "idle-clients";
 

@@ -3,9 +3,9 @@
  * and healed. docs/internals/events.md describes each field.
  */
 
-import { RECOVERY_HOST, RECOVERY_SOURCE } from "../record/dr.ts";
-import type { Micros, RunEvent } from "../record/types.ts";
-import { HarnessError } from "../support/errors.ts";
+import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../record/dr.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
+import { HarnessError } from "../../support/errors.ts";
 
 /** @throws HarnessError BAD_RECORD when the field is no text */
 export function textField(event: RunEvent, field: string): string {

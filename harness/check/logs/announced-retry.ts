@@ -2,8 +2,8 @@
  * Finds the log line in which a service says when it will try again, as MySQL does on a full disk.
  * Such a line decides only how long a run waits, and never whether the service has recovered.
  */
-import type { EventFields } from "../record/event-fields.ts";
-import type { Micros } from "../record/types.ts";
+import type { EventFields } from "../../record/event-fields.ts";
+import type { Micros } from "../../record/types.ts";
 
 export interface LogLine {
   readonly at: Micros;

@@ -4,9 +4,9 @@
  * and at the end of a run (event `site-clock`). A check counts only if its verdict holds across the
  * estimates' errors.
  */
-import { eventsNamed } from "../record/events.ts";
-import type { RunEvent } from "../record/types.ts";
-import { numberField, textField } from "./events.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { RunEvent } from "../../record/types.ts";
+import { numberField, textField } from "../shared/events.ts";
 
 /** NTP slews a clock by at most this share. It stands in for a missing second estimate. */
 const DRIFT_MAX = 0.0005;

@@ -3,10 +3,10 @@
  * proxies, or link faults would miss their traffic.
  */
 
-import { eventsNamed } from "../record/events.ts";
-import type { CheckResult, RunEvent } from "../record/types.ts";
-import { numberField } from "./events.ts";
-import { counted } from "./wording.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { numberField } from "../shared/events.ts";
+import { counted } from "../shared/wording.ts";
 
 /** A bypass is the adapter's mistake, not the system's. It makes the run `unknown`. */
 export function checkProxied(events: readonly RunEvent[]): CheckResult {

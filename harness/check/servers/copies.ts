@@ -7,11 +7,11 @@
  * `compare` picks the reference. `auditCopies` reports in the format of the disk comparison, with
  * keys in place of blocks: `known` means behind, and `silent` means diverged.
  */
-import { BlockMapBuilder } from "../record/block-map.ts";
-import type { AuditFields } from "../record/event-fields.ts";
-import type { Micros } from "../record/types.ts";
-import type { Operation } from "./operations.ts";
-import { counted } from "./wording.ts";
+import { BlockMapBuilder } from "../../record/block-map.ts";
+import type { AuditFields } from "../../record/event-fields.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Operation } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 
 /** A list is its elements on separate lines. Null: no such key. */
 export type Value = string | null;

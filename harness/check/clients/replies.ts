@@ -1,6 +1,6 @@
 /** Checks that clients receive only replies to their commands, with no repeated or stray bytes. */
-import type { CheckResult, HistoryLine } from "../record/types.ts";
-import { notJudged } from "./verdict.ts";
+import type { CheckResult, HistoryLine } from "../../record/types.ts";
+import { notJudged } from "../verdict.ts";
 
 /** The prefix of the error that a client records for a reply that does not match its command. */
 const BAD_REPLY = "BAD_REPLY";

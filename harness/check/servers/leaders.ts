@@ -2,10 +2,10 @@
  * Counts the primary changes of a server under test, such as etcd. It also warns if a fault hit the
  * primary and no other node took over.
  */
-import { eventsNamed } from "../record/events.ts";
-import type { HistoryLine, RunEvent } from "../record/types.ts";
-import { faultsOf } from "./events.ts";
-import { phaseStart } from "./operations.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { HistoryLine, RunEvent } from "../../record/types.ts";
+import { faultsOf } from "../shared/events.ts";
+import { phaseStart } from "../shared/operations.ts";
 
 export interface Leaders {
   /** From the start of the load to the final reads. As in etcd's metric, a re-election counts. */
