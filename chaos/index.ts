@@ -103,7 +103,7 @@ export type {
   WorkloadDefinition as Workload,
   WorkloadOptions,
 } from "../harness/workload/contract.ts";
-export type { Random } from "../harness/workload/forked-random.ts";
+export type { Random } from "../harness/workload/random/forked-random.ts";
 export type { DerivedState } from "../node/core/pair/contract/contract.ts";
 export type { MemberState } from "../node/core/pool/contract.ts";
 export type { Proof } from "./faults/fault.ts";

@@ -11,7 +11,7 @@ import type { FaultWords } from "../../harness/record/fault-index.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk, SiteName } from "../../harness/rig/rig.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
-import type { Random } from "../../harness/workload/forked-random.ts";
+import type { Random } from "../../harness/workload/random/forked-random.ts";
 import type { Column } from "./column.ts";
 import type { Places } from "./target.ts";
 

@@ -6,7 +6,7 @@ import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { vmsOf } from "../../harness/vm/vms.ts";
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { sitesTakenBy } from "./lost-sites.ts";
 import { isFaultStep, type OperatorStep, type PlanStep } from "./steps.ts";
 

@@ -15,7 +15,7 @@ import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
 import { SMALL_BLOCKS_MAX, VOLUME_BLOCKS_MAX } from "../../node/core/units.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS } from "./choices.ts";

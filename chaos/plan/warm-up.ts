@@ -5,7 +5,7 @@ import { failoverMsOf } from "../../harness/systems/registry.ts";
 import { startsApplication } from "./application.ts";
 
 /**
- * The load's settings for an application whose guest is emulated (harness/workload/probe-pace.ts).
+ * The load's settings for an application whose guest is emulated (harness/workload/probe/probe-pace.ts).
  * @param givenTimeoutMs the user's, which stays
  */
 export function warmUpFor(

@@ -12,7 +12,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import type { Burst } from "../../harness/rig/client.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
-import { VALUE_BYTES } from "../../harness/workload/generator.ts";
+import { VALUE_BYTES } from "../../harness/workload/builtin/generator.ts";
 import { workloadOf } from "../../harness/workload/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
 import type { BedName } from "./choices.ts";

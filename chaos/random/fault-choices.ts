@@ -4,7 +4,7 @@
  */
 
 import type { Topology } from "../../harness/rig/rig.ts";
-import type { PlanDraws } from "../../harness/workload/plan-draws.ts";
+import type { PlanDraws } from "../../harness/workload/random/plan-draws.ts";
 
 export interface RandomFault {
   readonly fault: string;

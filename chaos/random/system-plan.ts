@@ -14,7 +14,7 @@ import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { FAMILIES, PROFILE_TABLE, type ProfileName } from "../../harness/rig/profiles.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
-import { type PlanDraws, planDraws } from "../../harness/workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../harness/workload/random/plan-draws.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { damagesData } from "../faults/registry.ts";
 import { type Scenario, scenarioFrom } from "../plan/scenario.ts";

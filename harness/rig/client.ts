@@ -87,7 +87,7 @@ export interface WorkloadSpec {
   readonly timeoutBeyondWarmUpMs?: number;
 }
 
-/** How the probe is being served. harness/workload/steadiness.ts defines steady service. */
+/** How the probe is being served. harness/workload/probe/steadiness.ts defines steady service. */
 export interface ProbeStatus {
   /** Time between two slots. */
   readonly periodUs: number;
@@ -112,7 +112,7 @@ export interface ProbeStatus {
   readonly crowd?: CrowdState | undefined;
 }
 
-/** Of the clients that write just before a fault (harness/workload/crowd.ts). */
+/** Of the clients that write just before a fault (harness/workload/probe/crowd.ts). */
 export type CrowdState = "off" | "changing" | "full";
 
 export interface Workload {

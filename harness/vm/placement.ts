@@ -5,7 +5,7 @@
 import type { Bed } from "../rig/bed.ts";
 import type { System, Topology } from "../rig/system.ts";
 import { resolveTarget } from "../rig/targets.ts";
-import type { Random } from "../workload/forked-random.ts";
+import type { Random } from "../workload/random/forked-random.ts";
 import type { HostViews } from "./host-views.ts";
 
 /**

@@ -7,7 +7,7 @@ import type { Checker } from "../check/checker.ts";
 import type { MemberPort, PublishedPort } from "../docker/file/published.ts";
 import type { Json } from "../record/types.ts";
 import type { Address, Ending } from "../rig/connection.ts";
-import type { Random } from "./forked-random.ts";
+import type { Random } from "./random/forked-random.ts";
 
 export type { Address, Ending };
 

@@ -6,7 +6,7 @@
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteName, Topology, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
-import type { Recorder } from "./recorder.ts";
+import type { Recorder } from "./history/recorder.ts";
 
 /** The VM's address at a site; `site` names the site's switch. */
 export interface SiteTarget<Target> {

@@ -17,6 +17,7 @@ import {
 } from "../support/user-module.ts";
 import { bank } from "./builtin/bank.ts";
 import { churn } from "./builtin/churn.ts";
+import { VALUE_BYTES } from "./builtin/generator.ts";
 import { list } from "./builtin/list.ts";
 import { listAppend } from "./builtin/list-append.ts";
 import { openTransaction } from "./builtin/open-transaction.ts";
@@ -26,7 +27,6 @@ import { register } from "./builtin/register.ts";
 import { set } from "./builtin/set.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
 import type { WorkloadDefinition } from "./contract.ts";
-import { VALUE_BYTES } from "./generator.ts";
 import { isRequestFile, requestFileAt } from "./requests/file.ts";
 import { DRAIN_MS } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";

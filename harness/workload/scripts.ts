@@ -4,11 +4,11 @@
  * `Script`: the source of that client's next operation and of the pause after it.
  */
 import { messageOf } from "../support/errors.ts";
-import { type Choice, choiceOf } from "./choice.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
 import type { Call, GeneratorContext, OperationGenerator, WorkloadDefinition } from "./contract.ts";
-import { forkRandom } from "./forked-random.ts";
-import type { Script } from "./loops.ts";
+import { type Choice, choiceOf } from "./history/choice.ts";
+import type { Script } from "./pacing/loops.ts";
+import { forkRandom } from "./random/forked-random.ts";
 
 export interface ScriptsOptions {
   readonly definition: WorkloadDefinition;

@@ -12,14 +12,12 @@ import type { ProbeStatus } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
-import { Backlog } from "./backlog.ts";
-import { Bulk, inOrder } from "./bulk.ts";
-import { slowerPeriodUs } from "./capacity.ts";
-import type { Choice } from "./choice.ts";
+import { VALUE_BYTES } from "./builtin/generator.ts";
 import { httpEndpoint, PING } from "./clients/http.ts";
 import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
-import { VALUE_BYTES } from "./generator.ts";
-import { type LagMeter, startLagMeter } from "./lag-meter.ts";
+import type { Choice } from "./history/choice.ts";
+import type { Recorder } from "./history/recorder.ts";
+import { Bulk, inOrder } from "./pacing/bulk.ts";
 import {
   type IdleClient,
   type Loop,
@@ -27,7 +25,7 @@ import {
   startClosedLoop,
   startIdleClient,
   startOpenLoop,
-} from "./loops.ts";
+} from "./pacing/loops.ts";
 import {
   type ClientPlace,
   dealt,
@@ -36,16 +34,18 @@ import {
   placesOf,
   type SiteTarget,
 } from "./places.ts";
-import { type Probe, probeWrite, startProbe } from "./probe.ts";
-import { ProbeCleaner } from "./probe-cleaner.ts";
-import { choosePace, type ProbePace } from "./probe-pace.ts";
-import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back.ts";
+import { Backlog } from "./probe/backlog.ts";
+import { slowerPeriodUs } from "./probe/capacity.ts";
+import { type LagMeter, startLagMeter } from "./probe/lag-meter.ts";
+import { type Probe, probeWrite, startProbe } from "./probe/probe.ts";
+import { ProbeCleaner } from "./probe/probe-cleaner.ts";
+import { choosePace, type ProbePace } from "./probe/probe-pace.ts";
+import { worstStatus } from "./probe/steadiness.ts";
+import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back/read-back.ts";
 import { awaitService } from "./readiness.ts";
-import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
 import type { RequestLoad, RequestSetting } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
-import { worstStatus } from "./steadiness.ts";
 import { traitsOf } from "./traits.ts";
 
 export interface LoadOptions {

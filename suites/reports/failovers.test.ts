@@ -1,7 +1,7 @@
 /** The words and the page of a series of failovers. */
 import t from "tap";
 import type { Failover, VerdictDocument } from "../../harness/record/types.ts";
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { runPage } from "../../reports/html/run.ts";
 import { html } from "../../reports/html/template.ts";
 import { failoverText, findableShare } from "../../reports/model/failovers.ts";

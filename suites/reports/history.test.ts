@@ -7,7 +7,7 @@ import { encodeHistory } from "../../chaos/uses/ci/history-file.ts";
 import { encodeSummary } from "../../chaos/uses/ci/summary-file.ts";
 import { revisionOf } from "../../harness/record/project.ts";
 import { readDocument } from "../../harness/record/reader.ts";
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { stepsIn } from "../../reports/history/steps.ts";
 import { commandHere } from "../chaos/cli/here.ts";
 import { unpacked } from "../compat/fixtures.ts";

@@ -1,6 +1,6 @@
 /** Summaries of generated builds, one a day, for the tests and the benchmark of the history. */
 import { hashOf } from "../../chaos/uses/ci/summary-file.ts";
-import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { summarizeResults } from "../../reports/ci/cases.ts";
 import type { RunEntry, RunSummary } from "../../reports/ci/summary.ts";
 import { RELEASED } from "./sample-runs.ts";

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { createConnection, type Target } from "../../harness/workload/connection.ts";
+import { createConnection, type Target } from "../../harness/workload/clients/connection.ts";
 
 /** Sends a command to the VM, retrying across failovers for 30 s, and returns the reply's text. */
 export function askGuest(target: Target, ...words: string[]): Promise<string | null> {

@@ -3,7 +3,7 @@
  * time. shrink-plan.ts runs them and keeps those that still fail. A `place` is a step's zero-based
  * index, and `calm` is the baseline phase before the first fault.
  */
-import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
+import { VALUE_BYTES } from "../../../harness/workload/builtin/generator.ts";
 import { VOLUME_BLOCKS } from "../../plan/choices.ts";
 import { completePlan, type Plan } from "../../plan/plan.ts";
 import type { PlanStep } from "../../plan/steps.ts";

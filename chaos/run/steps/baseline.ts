@@ -12,7 +12,7 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { FAILED_SHARE_MAX } from "../../../harness/workload/steadiness.ts";
+import { FAILED_SHARE_MAX } from "../../../harness/workload/probe/steadiness.ts";
 import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";
 

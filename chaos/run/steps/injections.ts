@@ -8,7 +8,7 @@ import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
 import { isRandomRun } from "../../faults/overlaps.ts";
 import { type AnyFault, FAULTS, faultOf, inject } from "../../faults/registry.ts";

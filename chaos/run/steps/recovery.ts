@@ -1,7 +1,7 @@
 /**
  * Waits for recovery at the end of the fault phase, while the load continues. A system has
  * recovered when it is in the state that the plan requires and serves the probe steadily again
- * (harness/workload/steadiness.ts). The probe is a client that writes at a fixed rate.
+ * (harness/workload/probe/steadiness.ts). The probe is a client that writes at a fixed rate.
  *
  * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
  */
@@ -12,7 +12,7 @@ import type { Micros } from "../../../harness/record/types.ts";
 import { TIMEOUT_MS } from "../../../harness/rig/connection.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { PROBES_AFTER_RELAPSE } from "../../../harness/workload/steadiness.ts";
+import { PROBES_AFTER_RELAPSE } from "../../../harness/workload/probe/steadiness.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { describeHosts, waitForConvergence } from "./converge.ts";
 import type { Injections } from "./injections.ts";

@@ -3,12 +3,12 @@
  * states and replies, because each fixed time would be paid once for every failover.
  *
  * The probe is a client that writes at a fixed rate. The crowd is a few more clients, which write
- * only just before a fault (harness/workload/crowd.ts).
+ * only just before a fault (harness/workload/probe/crowd.ts).
  */
 import type { Micros } from "../../../harness/record/types.ts";
 import type { CrowdState } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isServed } from "./converge.ts";
 import type { Injection, Injections } from "./injections.ts";

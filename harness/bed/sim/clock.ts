@@ -4,7 +4,7 @@
  */
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
-import type { Random } from "../../workload/forked-random.ts";
+import type { Random } from "../../workload/random/forked-random.ts";
 
 export type SimClock = ReturnType<typeof createClock>;
 

@@ -2,7 +2,7 @@
  * Seeded random numbers for the simulator. Each component forks its own stream by name, so that
  * drawing more numbers in one does not change what the others get.
  */
-import { forkRandom } from "../../workload/forked-random.ts";
+import { forkRandom } from "../../workload/random/forked-random.ts";
 
 /** One named stream of random numbers. */
 export type Draws = ReturnType<typeof forkDraws>;

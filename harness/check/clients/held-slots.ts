@@ -1,6 +1,6 @@
 /**
  * Reads the writes that the probe held back, because its earlier ones were still open
- * (harness/workload/open-writes.ts). Such a write is invoked when its slot is due, and sent later.
+ * (harness/workload/probe/open-writes.ts). Such a write is invoked when its slot is due, and sent later.
  */
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";

@@ -1,5 +1,5 @@
 /**
- * Checks connections that stayed idle during the faults (harness/workload/loops.ts). One may
+ * Checks connections that stayed idle during the faults (harness/workload/pacing/loops.ts). One may
  * be reset only when the VM's memory is lost, and each must work at the end.
  */
 import type { CheckResult, RunEvent } from "../../record/types.ts";

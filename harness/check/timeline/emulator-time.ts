@@ -29,7 +29,7 @@ const OVERLOADED = /\b(429|503)\b/;
  */
 const REPORT_LIFE_US = 6_000_000;
 
-/** The fewest that show that service is steady (harness/workload/steadiness.ts). */
+/** The fewest that show that service is steady (harness/workload/probe/steadiness.ts). */
 const LAST_WRITES = 5;
 
 type SpansOf = (cause: "guest" | "failover" | "emulation") => readonly Stretch[];

@@ -28,7 +28,7 @@ import {
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
-import { forkRandom } from "../../workload/forked-random.ts";
+import { forkRandom } from "../../workload/random/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
 import type { Servers } from "../external/servers.ts";
 import { isServing, POLL_MS, RoleWatch } from "../external/watch.ts";

@@ -4,7 +4,7 @@
  */
 
 import { erratic } from "../../guests/uncached.ts";
-import { forkRandom, type Random } from "../../workload/forked-random.ts";
+import { forkRandom, type Random } from "../../workload/random/forked-random.ts";
 import { hostNames } from "./options.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -20,7 +20,7 @@ import { realSystemOf } from "../../vm/real/real-system.ts";
 import { diskFileOf, type FileBase, type FileContext } from "../../vm/real/run-files.ts";
 import { startWithGuest, withGuestRoute } from "../../vm/real/start-guest.ts";
 import { startNodes } from "../../vm/real/start-nodes.ts";
-import { forkRandom } from "../../workload/forked-random.ts";
+import { forkRandom } from "../../workload/random/forked-random.ts";
 import { optionsOf, PAGES_PER_MIB, poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
 

@@ -29,7 +29,7 @@ import { ExternalClients } from "../../servers/external/clients.ts";
 import { RoleWatch } from "../../servers/external/watch.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
-import { forkRandom } from "../../workload/forked-random.ts";
+import { forkRandom } from "../../workload/random/forked-random.ts";
 import { containerFaults } from "./container-faults.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";

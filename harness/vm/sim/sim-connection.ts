@@ -6,7 +6,6 @@
 import { millis, type World } from "../../bed/sim/world.ts";
 import type { Micros } from "../../record/types.ts";
 import { TIMEOUT_MS } from "../../rig/connection.ts";
-import { BAD_REPLY } from "../../workload/choice.ts";
 import {
   type Answer,
   type Connection,
@@ -14,8 +13,13 @@ import {
   lose,
   silenceMaxMs,
   type Waiting,
-} from "../../workload/connection.ts";
-import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "../../workload/resp.ts";
+} from "../../workload/clients/connection.ts";
+import {
+  createReplyDecoder,
+  encodeCommand,
+  type ReplyDecoder,
+} from "../../workload/clients/resp.ts";
+import { BAD_REPLY } from "../../workload/history/choice.ts";
 import type { ClientSocket, SimSwitch } from "./sim-switch.ts";
 
 const RECONNECT_US = millis(5);

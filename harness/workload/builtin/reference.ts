@@ -3,9 +3,10 @@
  * keys, write-once keys and lists (../generator.ts). Otherwise it reads and writes a few shared
  * keys. The guest is the application in the protected VM, and has little memory by default.
  */
-import { outcomeOf } from "../choice.ts";
+
 import type { GeneratorContext, OperationGenerator, WorkloadDefinition } from "../contract.ts";
-import { createReferenceLoad, type ReferenceLoadOptions } from "../generator.ts";
+import { outcomeOf } from "../history/choice.ts";
+import { createReferenceLoad, type ReferenceLoadOptions } from "./generator.ts";
 import { registers } from "./register.ts";
 
 const MIXTURE_NEEDS = ["append", "list", "delete"];

@@ -8,7 +8,7 @@ import type {
   OperationGenerator,
   WorkloadDefinition,
 } from "../contract.ts";
-import { VALUE_BYTES } from "../generator.ts";
+import { VALUE_BYTES } from "./generator.ts";
 
 const REGISTERS = 4;
 /** Clients may share a process with an adapter's relays, so they must leave it mostly idle. */

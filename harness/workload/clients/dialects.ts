@@ -8,10 +8,10 @@ import { isUtf8 } from "node:buffer";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Json } from "../../record/types.ts";
 import type { SystemSession } from "../../rig/connection.ts";
-import { BAD_REPLY } from "../choice.ts";
-import type { Answer, Connection } from "../connection.ts";
 import type { Ending } from "../contract.ts";
-import type { Reply } from "../resp.ts";
+import { BAD_REPLY } from "../history/choice.ts";
+import type { Answer, Connection } from "./connection.ts";
+import type { Reply } from "./resp.ts";
 
 export interface Method {
   command(...args: never[]): readonly string[];

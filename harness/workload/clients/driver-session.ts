@@ -17,8 +17,8 @@ import {
 } from "../../rig/connection.ts";
 import { messageOf } from "../../support/errors.ts";
 import { hideSecrets } from "../../support/secrets.ts";
-import { OWN_OPERATION, toJson } from "../choice.ts";
 import type { Ending } from "../contract.ts";
+import { OWN_OPERATION, toJson } from "../history/choice.ts";
 
 const RECONNECT_MS = 50;
 

@@ -17,8 +17,8 @@ import {
 } from "../../rig/connection.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { importFile } from "../../support/user-module.ts";
-import { createConnection } from "../connection.ts";
 import type { Address, ClientDriver, GuestClient } from "../contract.ts";
+import { createConnection } from "./connection.ts";
 import { DIALECTS, respSession } from "./dialects.ts";
 import { DriverSession, verified } from "./driver-session.ts";
 

@@ -6,7 +6,7 @@ import { connect as connectTls } from "node:tls";
 import { type Endpoint, type SystemSession, TIMEOUT_MS } from "../../rig/connection.ts";
 import { MIB } from "../../support/input/text-file.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
-import { FAILED_BODY_READ_MAX } from "../reply-excerpt.ts";
+import { FAILED_BODY_READ_MAX } from "../history/reply-excerpt.ts";
 import { decoded } from "./content-encoding.ts";
 
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */

@@ -12,7 +12,6 @@ import {
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import { messageOf } from "../../support/errors.ts";
-import { checkArguments, toJson } from "../choice.ts";
 import type {
   Call,
   Ending,
@@ -20,6 +19,7 @@ import type {
   WorkloadDefinition,
   WorkloadOptions,
 } from "../contract.ts";
+import { checkArguments, toJson } from "../history/choice.ts";
 import { verified } from "./driver-session.ts";
 
 export interface Owner {

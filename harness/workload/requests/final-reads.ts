@@ -4,7 +4,7 @@
  * got no acknowledgement. The reads run side by side, so they share the wait for queues.
  */
 import { DESTROYED, UNREADABLE } from "../../record/read-back-codes.ts";
-import { readProgress } from "../read-progress.ts";
+import { readProgress } from "../read-back/read-progress.ts";
 import type { Write } from "./application.ts";
 import { type FailingRead, failingReadOf } from "./failing-reads.ts";
 import { type Absence, type ReadBack, searchFor } from "./missing-writes.ts";

@@ -9,10 +9,10 @@
 import type { Micros } from "../../record/types.ts";
 import type { Clock, Endpoint } from "../../rig/connection.ts";
 import { hideSecrets } from "../../support/secrets.ts";
-import type { Choice, KeyValueChoice } from "../choice.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
-import type { Recorder, Slot } from "../recorder.ts";
+import type { Choice, KeyValueChoice } from "../history/choice.ts";
+import type { Recorder, Slot } from "../history/recorder.ts";
 import { Application, type Write } from "./application.ts";
 import type { WithCopy } from "./capacity.ts";
 import type { RequestFile } from "./file.ts";

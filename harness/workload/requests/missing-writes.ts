@@ -3,7 +3,7 @@
  * `searchFor` waits for missing writes, and then finds out with one new write why they are
  * missing. A listing is a read that returns all writes, and may have a size limit.
  */
-import { PROGRESS_EVERY_MS } from "../read-progress.ts";
+import { PROGRESS_EVERY_MS } from "../read-back/read-progress.ts";
 import type { Write } from "./application.ts";
 import { capacityOf, type Trial } from "./capacity.ts";
 import type { ListingWatch } from "./listing-watch.ts";

@@ -11,8 +11,8 @@ import {
 } from "../../record/read-back-codes.ts";
 import type { ReadDescription, RequestDetails } from "../../record/request-details.ts";
 import type { Ending, SystemSession } from "../../rig/connection.ts";
-import { type Choice, readBack } from "../choice.ts";
-import type { Slot } from "../recorder.ts";
+import { type Choice, readBack } from "../history/choice.ts";
+import type { Slot } from "../history/recorder.ts";
 import type { Application, Write } from "./application.ts";
 import type { Answer, Findings } from "./final-reads.ts";
 

@@ -5,9 +5,9 @@
  */
 import type { Micros } from "../../record/types.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
-import type { KeyValueChoice } from "../choice.ts";
 import { type HttpSender, requestEndpoint } from "../clients/http.ts";
-import { createSlotPool, type Recorder, type Slot } from "../recorder.ts";
+import type { KeyValueChoice } from "../history/choice.ts";
+import { createSlotPool, type Recorder, type Slot } from "../history/recorder.ts";
 import type { Exchange, Submission, Write } from "./application.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./search.ts";
 

@@ -6,7 +6,7 @@ import { checkGuestStart } from "../../../harness/check/native/guest-start.ts";
 import { checkMirror } from "../../../harness/check/native/mirror.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
-import { readProgress } from "../../../harness/workload/read-progress.ts";
+import { readProgress } from "../../../harness/workload/read-back/read-progress.ts";
 import { ProgramLog } from "../../../node/native/program-log.ts";
 import { commandHere } from "../cli/here.ts";
 

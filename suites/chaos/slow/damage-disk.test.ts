@@ -8,7 +8,7 @@ import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
-import { planDraws } from "../../../harness/workload/plan-draws.ts";
+import { planDraws } from "../../../harness/workload/random/plan-draws.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
 import { sized } from "../../support/size.ts";
 import { verdictOf } from "../passes.ts";

@@ -6,7 +6,7 @@ import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Ending } from "../../../harness/rig/connection.ts";
 import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import { sampled, sized } from "../../support/size.ts";
 import { command, reach, settle } from "./vms/support.ts";
 

@@ -2,8 +2,8 @@
 import t from "tap";
 import type { Ending, Endpoint } from "../../../harness/rig/connection.ts";
 import type { WorkloadSpec } from "../../../harness/rig/rig.ts";
-import { slowerPeriodUs } from "../../../harness/workload/capacity.ts";
-import { choosePace } from "../../../harness/workload/probe-pace.ts";
+import { slowerPeriodUs } from "../../../harness/workload/probe/capacity.ts";
+import { choosePace } from "../../../harness/workload/probe/probe-pace.ts";
 import { virtualClock } from "./model-application.ts";
 
 /** The application serves one request at a time. */

@@ -16,12 +16,12 @@ import { composeVerdict } from "../../../harness/check/verdict.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
 import { type Clock, type Ending, TIMEOUT_MS } from "../../../harness/rig/connection.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
-import { Backlog } from "../../../harness/workload/backlog.ts";
-import { chooseRate, rateFor } from "../../../harness/workload/capacity.ts";
 import { PING } from "../../../harness/workload/clients/http.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { startProbe } from "../../../harness/workload/probe.ts";
-import { createRecorder } from "../../../harness/workload/recorder.ts";
+import { createRecorder } from "../../../harness/workload/history/recorder.ts";
+import { Backlog } from "../../../harness/workload/probe/backlog.ts";
+import { chooseRate, rateFor } from "../../../harness/workload/probe/capacity.ts";
+import { startProbe } from "../../../harness/workload/probe/probe.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 
 export const DEADLINE_MS = 20_000;
 const START_MS = 120_000;

@@ -5,8 +5,8 @@ import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
 import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 import type { Ending } from "../../../harness/rig/connection.ts";
-import { probeWrite, startProbe } from "../../../harness/workload/probe.ts";
-import { createRecorder } from "../../../harness/workload/recorder.ts";
+import { createRecorder } from "../../../harness/workload/history/recorder.ts";
+import { probeWrite, startProbe } from "../../../harness/workload/probe/probe.ts";
 import { settled } from "../quick/verdict/settled.ts";
 import { virtualClock } from "./model-application.ts";
 

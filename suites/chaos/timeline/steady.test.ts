@@ -7,9 +7,9 @@ import t from "tap";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import { withObservedDeadline } from "../../../chaos/run/steps/recovery.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { Backlog } from "../../../harness/workload/backlog.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { SteadinessMeter } from "../../../harness/workload/steadiness.ts";
+import { Backlog } from "../../../harness/workload/probe/backlog.ts";
+import { SteadinessMeter } from "../../../harness/workload/probe/steadiness.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import { sized } from "../../support/size.ts";
 import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.ts";
 

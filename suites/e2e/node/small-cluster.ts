@@ -10,7 +10,7 @@ import { join } from "node:path";
 import type { Test } from "tap";
 import { WebSocket } from "ws";
 import { builtFile } from "../../../harness/support/package-paths.ts";
-import { encodeCommand } from "../../../harness/workload/resp.ts";
+import { encodeCommand } from "../../../harness/workload/clients/resp.ts";
 import { timingFor } from "../../../node/core/timing.ts";
 import type {
   Endpoint,

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import t from "tap";
-import { encodeCommand } from "../../../harness/workload/resp.ts";
+import { encodeCommand } from "../../../harness/workload/clients/resp.ts";
 import { startDialler } from "../../../node/io/shared/net/dialler.ts";
 import { listenWithHandshake, type Self } from "../../../node/io/shared/net/handshake-server.ts";
 import { freeEndpoint, SECRET, type Started, smallCluster, within } from "./small-cluster.ts";

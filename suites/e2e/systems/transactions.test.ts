@@ -15,7 +15,7 @@ import type {
   WorkloadDefinition,
   WorkloadOptions,
 } from "../../../harness/workload/contract.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import { withPlainMariadb } from "../../support/plain-mariadb.ts";
 import { withPlainPostgres } from "../../support/plain-postgres.ts";
 import { needs } from "../../support/servers.ts";

@@ -7,7 +7,7 @@ import t from "tap";
 import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { SimConnection } from "../../../harness/vm/sim/sim-connection.ts";
 import type { ClientSocketEvents } from "../../../harness/vm/sim/sim-switch.ts";
-import type { Answer } from "../../../harness/workload/connection.ts";
+import type { Answer } from "../../../harness/workload/clients/connection.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const OK = Buffer.from("+OK\r\n");

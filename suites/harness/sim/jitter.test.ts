@@ -4,7 +4,7 @@ import t from "tap";
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { delayToxics } from "../../../harness/bed/proxy/toxics.ts";
 import { PacketJitter } from "../../../harness/bed/tcp/jitter.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 
 const PATH = { delayMs: 10, jitterMs: 4, rateKBps: 0 };
 const THREE_SEGMENTS = 4_200;

@@ -5,7 +5,7 @@
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
 import { LossyConnection, type Way } from "../../../harness/bed/tcp/connection.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 
 type Message = readonly [atMs: number, bytes: number, way?: Way];
 const THREE_SEGMENTS = 4_200;

@@ -7,8 +7,11 @@ import type { Config } from "../../../harness/docker/file/deployment.ts";
 import { redactorOf } from "../../../harness/docker/file/secrets.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";
 import { addSecret, hideSecrets, sharedSecrets } from "../../../harness/support/secrets.ts";
-import { createRecorder } from "../../../harness/workload/recorder.ts";
-import { excerptOf, FAILED_BODY_READ_MAX } from "../../../harness/workload/reply-excerpt.ts";
+import { createRecorder } from "../../../harness/workload/history/recorder.ts";
+import {
+  excerptOf,
+  FAILED_BODY_READ_MAX,
+} from "../../../harness/workload/history/reply-excerpt.ts";
 import { ProgramLog } from "../../../node/native/program-log.ts";
 import { readSecrets } from "../../../node/native/secrets.ts";
 

@@ -2,15 +2,15 @@
 import type { Test } from "tap";
 import type { Clock, Endpoint } from "../../../harness/rig/connection.ts";
 import { guestEndpoint, KV_CLIENT } from "../../../harness/workload/clients/guest-endpoint.ts";
-import type { Seat } from "../../../harness/workload/loops.ts";
+import { createRecorder, type Recorder } from "../../../harness/workload/history/recorder.ts";
+import type { Seat } from "../../../harness/workload/pacing/loops.ts";
 import {
   PROBE_PERIOD_US,
   type Probe,
   probeWrite,
   startProbe,
-} from "../../../harness/workload/probe.ts";
+} from "../../../harness/workload/probe/probe.ts";
 import { realClock } from "../../../harness/workload/real-clock.ts";
-import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
 import { type LoadOptions, RunningLoad } from "../../../harness/workload/workload.ts";
 import { type FakeGuest, startFakeGuest } from "./fake-guest.ts";
 import { type KeptHistory, keepHistory } from "./kept-history.ts";

@@ -1,6 +1,6 @@
 /** The burst of writes that begins a warm-up. */
 import t from "tap";
-import { BurstPacer } from "../../../harness/workload/burst.ts";
+import { BurstPacer } from "../../../harness/workload/probe/burst.ts";
 
 const BURST = { writes: 100, withinMs: 1_000 };
 

@@ -7,7 +7,7 @@ import { judgeLinearizability } from "../../../harness/check/linearizability/lin
 import type { Operation } from "../../../harness/check/shared/operations.ts";
 import { churn } from "../../../harness/workload/builtin/churn.ts";
 import type { Call } from "../../../harness/workload/contract.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 
 /** The reply to one write of a new key is lost. The store may apply it again much later. */
 function verdictOf(isRepeated: boolean): string {

@@ -1,6 +1,6 @@
 /** The clients that write just before each fault of a series. */
 import t from "tap";
-import { Crowd } from "../../../harness/workload/crowd.ts";
+import { Crowd } from "../../../harness/workload/probe/crowd.ts";
 import { virtualClock } from "../../chaos/timeline/model-application.ts";
 
 interface Server {

@@ -9,8 +9,8 @@ import { mysql } from "../../../harness/servers/protocols/mysql.ts";
 import { nats } from "../../../harness/servers/protocols/nats.ts";
 import { postgres } from "../../../harness/servers/protocols/postgres.ts";
 import { redis } from "../../../harness/servers/protocols/redis.ts";
+import type { Answer, Connection } from "../../../harness/workload/clients/connection.ts";
 import { DIALECTS, respSession } from "../../../harness/workload/clients/dialects.ts";
-import type { Answer, Connection } from "../../../harness/workload/connection.ts";
 
 const coded = (code: string): Error => Object.assign(new Error("error"), { code });
 

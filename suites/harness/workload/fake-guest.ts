@@ -3,7 +3,7 @@
  * and answer with an error.
  */
 import { createServer, type Server, type Socket } from "node:net";
-import { createReplyDecoder, type Reply } from "../../../harness/workload/resp.ts";
+import { createReplyDecoder, type Reply } from "../../../harness/workload/clients/resp.ts";
 
 export interface FakeGuest {
   readonly port: number;

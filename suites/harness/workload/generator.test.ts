@@ -8,9 +8,12 @@
  * effects.
  */
 import t from "tap";
-import type { KeyValueChoice as Choice, Outcome } from "../../../harness/workload/choice.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { createReferenceLoad } from "../../../harness/workload/generator.ts";
+import { createReferenceLoad } from "../../../harness/workload/builtin/generator.ts";
+import type {
+  KeyValueChoice as Choice,
+  Outcome,
+} from "../../../harness/workload/history/choice.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 
 const CLIENTS = 4;
 

@@ -5,9 +5,9 @@
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
 import type { Clock, Ending, SystemSession } from "../../../harness/rig/connection.ts";
-import { Bulk } from "../../../harness/workload/bulk.ts";
-import { readBack } from "../../../harness/workload/read-back.ts";
-import { createRecorder } from "../../../harness/workload/recorder.ts";
+import { createRecorder } from "../../../harness/workload/history/recorder.ts";
+import { Bulk } from "../../../harness/workload/pacing/bulk.ts";
+import { readBack } from "../../../harness/workload/read-back/read-back.ts";
 
 /** Reads 100 keys with a deadline of 5 s, at 0.1 s a read, and counts the outcomes. */
 async function outcomes(reply: Ending, connectError?: string, errors = new Set<string>()) {

@@ -1,7 +1,7 @@
 /** When an HTTP request fails, the history keeps an excerpt of the reply, with secrets hidden. */
 import t from "tap";
 import { addSecret } from "../../../harness/support/secrets.ts";
-import { excerptOf } from "../../../harness/workload/reply-excerpt.ts";
+import { excerptOf } from "../../../harness/workload/history/reply-excerpt.ts";
 
 await t.test("an error page is reduced to its text, and JSON stays as it is", async (t) => {
   const styles = `<style>${"p { margin: 0 }\n".repeat(300)}</style>`;

@@ -4,7 +4,11 @@
  */
 import fc from "fast-check";
 import t from "tap";
-import { createReplyDecoder, encodeCommand, type Reply } from "../../../harness/workload/resp.ts";
+import {
+  createReplyDecoder,
+  encodeCommand,
+  type Reply,
+} from "../../../harness/workload/clients/resp.ts";
 import { unreachable } from "../../../node/core/invariant.ts";
 
 const line = fc.stringMatching(/^[ -~]{0,20}$/);

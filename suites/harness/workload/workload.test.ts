@@ -11,9 +11,9 @@ import { checkReplies } from "../../../harness/check/clients/replies.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/shared/operations.ts";
-import { createConnection } from "../../../harness/workload/connection.ts";
-import { startClosedLoop } from "../../../harness/workload/loops.ts";
-import { PROBE_PERIOD_US } from "../../../harness/workload/probe.ts";
+import { createConnection } from "../../../harness/workload/clients/connection.ts";
+import { startClosedLoop } from "../../../harness/workload/pacing/loops.ts";
+import { PROBE_PERIOD_US } from "../../../harness/workload/probe/probe.ts";
 import { awaitService } from "../../../harness/workload/readiness.ts";
 import { realClock } from "../../../harness/workload/real-clock.ts";
 import {

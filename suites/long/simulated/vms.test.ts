@@ -8,7 +8,7 @@ import { damagesData } from "../../../chaos/faults/registry.ts";
 import { completePlan, type Plan } from "../../../chaos/plan/plan.ts";
 import { nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
-import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../harness/workload/random/forked-random.ts";
 import { passes } from "../../chaos/passes.ts";
 
 const SEEDS = 30;

@@ -3,7 +3,7 @@
  * time: health checks follow a list of results, and a service that must outlast the start of another
  * waits for it. service.sh is their program.
  */
-import { forkRandom, type Random } from "../../../harness/workload/forked-random.ts";
+import { forkRandom, type Random } from "../../../harness/workload/random/forked-random.ts";
 
 export const IMAGE = "localhost/faultline-test-service";
 export const CLIENT = "front";

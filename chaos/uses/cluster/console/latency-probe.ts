@@ -17,7 +17,7 @@ import {
   operationsOfClient,
 } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
-import { startTimetable } from "../../../../harness/workload/loops.ts";
+import { startTimetable } from "../../../../harness/workload/pacing/loops.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import {
   LatencySeries,

@@ -2,7 +2,7 @@
  * The load that was asked about. Latency, throughput, the hot row, bandwidth, resync and the recovery
  * site all take it from here.
  */
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
+import { VALUE_BYTES } from "../../../../harness/workload/builtin/generator.ts";
 import type { LoadSummary } from "../../../../reports/limits/load.ts";
 import type { Basis } from "../../../../reports/limits/sweep.ts";
 import type { RequestShape } from "./request-shape.ts";

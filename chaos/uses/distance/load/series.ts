@@ -1,5 +1,5 @@
 /** Summarises the bytes that a load writes over time. A series counts as repeating. */
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { type Recording, type Series, spanOf } from "../../../../reports/limits/load.ts";
 
 export const HOUR_MS = 3_600_000;

@@ -6,7 +6,7 @@ import type { Endpoint } from "../../../../harness/rig/connection.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { guestEndpoint } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
-import { createRecorder } from "../../../../harness/workload/recorder.ts";
+import { createRecorder } from "../../../../harness/workload/history/recorder.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { FAILED_REQUEST_MS } from "../../../../reports/limits/sweep.ts";

@@ -8,11 +8,11 @@
 import { createHash } from "node:crypto";
 import type { HistoryLine, Micros } from "../../../../harness/record/types.ts";
 import type { Rig, SiteName } from "../../../../harness/rig/rig.ts";
-import { Bulk } from "../../../../harness/workload/bulk.ts";
-import { type Choice, readBack } from "../../../../harness/workload/choice.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
-import type { Seat } from "../../../../harness/workload/loops.ts";
-import { createRecorder, type Recorder } from "../../../../harness/workload/recorder.ts";
+import { VALUE_BYTES } from "../../../../harness/workload/builtin/generator.ts";
+import { type Choice, readBack } from "../../../../harness/workload/history/choice.ts";
+import { createRecorder, type Recorder } from "../../../../harness/workload/history/recorder.ts";
+import { Bulk } from "../../../../harness/workload/pacing/bulk.ts";
+import type { Seat } from "../../../../harness/workload/pacing/loops.ts";
 import { RECORD_BYTES } from "../load/load.ts";
 import { type DatabaseOptions, databaseOn } from "./database.ts";
 import type { Testbed } from "./testbed.ts";

@@ -7,7 +7,7 @@
 import { quantile } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
-import type { Choice } from "../../../../harness/workload/choice.ts";
+import type { Choice } from "../../../../harness/workload/history/choice.ts";
 import type { Timed } from "../../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../../reports/limits/units.ts";

@@ -1,7 +1,7 @@
 /** Measures how many requests a second a number of clients get through, each without pauses. */
 
 import { mean } from "simple-statistics";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import type { Objective, Timed } from "../../../../reports/limits/objective.ts";
 import type { Throughput } from "../../../../reports/limits/sweep.ts";
 import { unitOf } from "../load/load.ts";

@@ -7,10 +7,10 @@
 import { ABORTED, type Micros } from "../../../../harness/record/types.ts";
 import type { Ending, SystemSession } from "../../../../harness/rig/connection.ts";
 import type { Rig } from "../../../../harness/rig/rig.ts";
-import type { Choice } from "../../../../harness/workload/choice.ts";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
-import type { Seat } from "../../../../harness/workload/loops.ts";
-import { createSlotPool, type Slot } from "../../../../harness/workload/recorder.ts";
+import type { Choice } from "../../../../harness/workload/history/choice.ts";
+import { createSlotPool, type Slot } from "../../../../harness/workload/history/recorder.ts";
+import type { Seat } from "../../../../harness/workload/pacing/loops.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { FAILED_REQUEST_MS } from "../../../../reports/limits/sweep.ts";
 import { BacklogWatch } from "./backlog.ts";
 import { Backlogged, untilDone } from "./clients.ts";

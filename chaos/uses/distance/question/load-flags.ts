@@ -3,7 +3,7 @@
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { UsageError } from "../../../../harness/support/usage-error.ts";
 import { hasCapability } from "../../../../harness/systems/registry.ts";
-import { VALUE_BYTES } from "../../../../harness/workload/generator.ts";
+import { VALUE_BYTES } from "../../../../harness/workload/builtin/generator.ts";
 import { WORKLOADS } from "../../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import { describeMoment, type Recording } from "../../../../reports/limits/load.ts";

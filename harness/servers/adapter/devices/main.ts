@@ -12,7 +12,7 @@ import { createInterface } from "node:readline";
 import { checkBlank, type Sandbox, startSandbox } from "../../../../node/block/sandbox.ts";
 import type { DiskFault } from "../../../rig/bed.ts";
 import { unreachable } from "../../../support/errors.ts";
-import { forkRandom } from "../../../workload/forked-random.ts";
+import { forkRandom } from "../../../workload/random/forked-random.ts";
 import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
 import { type CachedFile, cachedFiles, tearTail } from "./torn-tails.ts";
 import { UnsyncedNames } from "./unsynced-names.ts";

@@ -9,7 +9,7 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Random } from "../../../workload/forked-random.ts";
+import type { Random } from "../../../workload/random/forked-random.ts";
 import { type DataFile, filesBelow, inodeOf, readAt, SECTOR_BYTES, withFile } from "./files.ts";
 
 /** Linux writes dirty pages back after this long, and commits changes of folders sooner. */

@@ -8,7 +8,7 @@ import { ftruncateSync, readSync, writeSync } from "node:fs";
 import { NBD_ERROR, type NbdDevice } from "../../../../node/block/nbd-server.ts";
 import type { DiskCall, DiskFault } from "../../../../node/core/faults/hardware.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import type { Random } from "../../../workload/forked-random.ts";
+import type { Random } from "../../../workload/random/forked-random.ts";
 import { SECTOR_BYTES } from "./files.ts";
 
 const ZEROS = Buffer.alloc(BLOCK_SIZE);

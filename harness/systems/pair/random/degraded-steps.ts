@@ -3,7 +3,7 @@
  * or link is slow, and damaged disks. families.ts calls these. Chances are per mille.
  */
 
-import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 
 /** A long-distance line: loss and jitter together, for long enough to overlap later faults. */

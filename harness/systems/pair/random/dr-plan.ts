@@ -7,7 +7,7 @@
 
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { PROFILE_TABLE } from "../../../rig/profiles.ts";
-import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";
 import type { DrawnPlan } from "./native-plan.ts";
 import { drawFailureTimeout, drawLoad } from "./settings.ts";

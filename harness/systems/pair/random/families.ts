@@ -8,7 +8,7 @@
  */
 
 import type { Family } from "../../../rig/profiles.ts";
-import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/random/plan-draws.ts";
 import { damageWhileStopped, lossyLink, whileSlow } from "./degraded-steps.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 import { aimed } from "./race-steps.ts";

@@ -4,7 +4,7 @@
  * therefore has to work around them instead of waiting for the repair. Chances are per mille.
  */
 
-import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";
 
 /** From the last injection to the heal, without the guest's boot time. */

@@ -4,7 +4,7 @@
  * `inLockstep`.
  */
 
-import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 
 /** How often a bit flips in a memory page that the guest does not use; `never` if it has none. */

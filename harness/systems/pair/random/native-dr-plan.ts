@@ -6,7 +6,7 @@
 
 import { erratic } from "../../../guests/uncached.ts";
 import type { RandomRequest } from "../../../rig/definition.ts";
-import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/random/plan-draws.ts";
 import { drawRound, planDr } from "./dr-plan.ts";
 import type { DrawnStep } from "./episode.ts";
 import { withStandIn } from "./native-plan.ts";

@@ -8,7 +8,7 @@ import { checkpointed } from "../../../guests/checkpointed.ts";
 import { uncached } from "../../../guests/uncached.ts";
 import type { RandomRequest } from "../../../rig/definition.ts";
 import type { WorkloadSpec } from "../../../rig/rig.ts";
-import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";
 
 export interface DrawnPlan {

@@ -8,7 +8,7 @@
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, type ProfileName } from "../../../rig/profiles.ts";
 import type { ClusterSpec, SiteName } from "../../../rig/rig.ts";
-import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../../workload/random/plan-draws.ts";
 import { planDr } from "./dr-plan.ts";
 import type { DrawnStep } from "./episode.ts";
 import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";

@@ -4,7 +4,7 @@
  * a random plan.
  */
 
-import type { PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 
 export const aimed = (draws: PlanDraws): Episode =>

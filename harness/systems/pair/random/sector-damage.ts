@@ -3,7 +3,7 @@
  * come from random streams of their own, so the plan's other steps do not depend on them. plan.ts
  * calls it last. The scrub is a host's background check of its disk.
  */
-import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../../workload/random/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";
 
 /** A host cannot start without its superblock, so only the scrub's steps damage that. */

@@ -5,7 +5,7 @@
  * pause.
  */
 import type { WorkloadSpec } from "../../../rig/rig.ts";
-import { planDraws } from "../../../workload/plan-draws.ts";
+import { planDraws } from "../../../workload/random/plan-draws.ts";
 
 /** Per mille of plans whose clients barely pause. The guest's log wraps and reuses its blocks. */
 const BURST = 30;

@@ -18,7 +18,7 @@ import {
   listenOf,
 } from "../../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../../vm/vms.ts";
-import { forkRandom } from "../../../workload/forked-random.ts";
+import { forkRandom } from "../../../workload/random/forked-random.ts";
 import { drConfigOf } from "../members.ts";
 
 const SEEDS = 2 ** 30;

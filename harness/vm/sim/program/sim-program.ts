@@ -21,7 +21,11 @@ import { MirroredVolume } from "../../../../node/native/volume.ts";
 import type { LeaseGate } from "../../../../node/route/lease-gate.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import type { World } from "../../../bed/sim/world.ts";
-import { createReplyDecoder, type Reply, type ReplyDecoder } from "../../../workload/resp.ts";
+import {
+  createReplyDecoder,
+  type Reply,
+  type ReplyDecoder,
+} from "../../../workload/clients/resp.ts";
 import { ErraticHabits } from "./erratic.ts";
 import { STORE_BLOCKS, UncachedStore } from "./uncached-store.ts";
 import { type ProgramWatch, watchedDevice } from "./watched-device.ts";

@@ -9,7 +9,7 @@ import type { FaultPeriod, Incident } from "../../../../harness/check/causes/inc
 import { lossesIn } from "../../../../harness/check/causes/losses.ts";
 import type { Operation } from "../../../../harness/check/shared/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { sized } from "../../../support/size.ts";
 
 const EFFECTS = ["power", "crash", "crash", "other", "write-error", "damage"] as const;

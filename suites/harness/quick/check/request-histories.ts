@@ -2,7 +2,7 @@
 import { asRunEvent } from "../../../../harness/record/events.ts";
 import type { ReadDescription } from "../../../../harness/record/request-details.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
-import { forkRandom, type Random } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom, type Random } from "../../../../harness/workload/random/forked-random.ts";
 
 interface Attempt {
   readonly from: number;

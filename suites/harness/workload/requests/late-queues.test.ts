@@ -3,7 +3,7 @@
  * verdicts must match its tables, as they are once the queue is empty.
  */
 import t from "tap";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { sized } from "../../../support/size.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
 import { proved } from "./shop.ts";

@@ -5,7 +5,7 @@
  * volume.
  */
 import t from "tap";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { DR_VOLUME, recoverCopy } from "../../../../node/core/dr/copy.ts";
 import { JournalSlots } from "../../../../node/core/dr/journal-slots.ts";
 import { BUFFER_BLOCKS } from "../../../../node/core/dr/shipper.ts";

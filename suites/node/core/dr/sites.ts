@@ -3,7 +3,7 @@
  * writes through `primary.write`, advances the virtual clock with `run`, and inspects each site's
  * disk and reported events.
  */
-import type { Random } from "../../../../harness/workload/forked-random.ts";
+import type { Random } from "../../../../harness/workload/random/forked-random.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DrConfig, WanEffect } from "../../../../node/core/dr/contract/messages.ts";
 import { type CopyDevice, readRecord, serveCopy } from "../../../../node/core/dr/copy.ts";

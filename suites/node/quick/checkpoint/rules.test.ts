@@ -1,6 +1,6 @@
 /** The rules of docs/internals/protocol/checkpoints.md, on a feeder and replicas with a scripted log. */
 import t from "tap";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { Feeder, type FeederHost } from "../../../../node/checkpoint/feeder.ts";
 import { LogWindow } from "../../../../node/checkpoint/log-window.ts";
 import { Memory, PAGE_BYTES } from "../../../../node/checkpoint/memory.ts";

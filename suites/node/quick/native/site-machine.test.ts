@@ -1,7 +1,7 @@
 /** A native guest's copy at a recovery site, on a host that the test steps. */
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import type { CopyReply, CopyRequest } from "../../../../node/core/dr/contract/messages.ts";
 import type { GuestWrite } from "../../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { readSync, writeSync } from "node:fs";
 import { createServer } from "node:net";
 import { setImmediate } from "node:timers/promises";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { consume, openedStream } from "../../../../node/checkpoint/client-stream.ts";
 import type { SessionAction } from "../../../../node/checkpoint/pieces.ts";
 import type { Segment } from "../../../../node/qemu/network/frames.ts";

@@ -1,6 +1,6 @@
 /** The host's TCP against a model of an echo server, with lost frames, takeovers and bad frames. */
 import t from "tap";
-import { forkRandom, type Random } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom, type Random } from "../../../../harness/workload/random/forked-random.ts";
 import {
   type ClientStream,
   consume,

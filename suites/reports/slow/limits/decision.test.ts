@@ -11,7 +11,7 @@ import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts
 import { nextLook } from "../../../../chaos/uses/distance/measurement/looks.ts";
 import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { nextRtt } from "../../../../chaos/uses/distance/search.ts";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { DOUBTS } from "../../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../../reports/limits/direct-answer.ts";
 import type { Measurement, Sweep } from "../../../../reports/limits/sweep.ts";

@@ -6,7 +6,7 @@ import { costOf } from "../../../../chaos/uses/distance/decision/cost.ts";
 import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
 import { BacklogWatch } from "../../../../chaos/uses/distance/measurement/backlog.ts";
 import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { MEASURED, point } from "./support.ts";
 

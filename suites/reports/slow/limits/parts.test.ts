@@ -3,7 +3,7 @@ import t from "tap";
 import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
 import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
 import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { reasonsOf } from "../../../../reports/limits/direct-answer.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { MEASURED, point, sweepOf } from "./support.ts";

@@ -8,7 +8,7 @@ import { planOf } from "../../../../../chaos/run/suite/options.ts";
 import { decide } from "../../../../../chaos/uses/distance/decision/decision.ts";
 import { runPoint } from "../../../../../chaos/uses/distance/measurement/run-point.ts";
 import { settingsOf } from "../../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import { commandHere } from "../../../cli/here.ts";
 import { ask } from "./support.ts";
 

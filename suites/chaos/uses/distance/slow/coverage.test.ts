@@ -7,7 +7,7 @@ import { judgeSamples } from "../../../../../chaos/uses/distance/decision/covera
 import { recoveryOf } from "../../../../../chaos/uses/distance/decision/recovery.ts";
 import { readRecording } from "../../../../../chaos/uses/distance/load/recording/recording.ts";
 import { objectivesOf } from "../../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import type { Sweep } from "../../../../../reports/limits/sweep.ts";
 import { point } from "../../../../reports/slow/limits/support.ts";
 import { IOSTAT_BANNER, iostatReport } from "../../../../support/iostat.ts";

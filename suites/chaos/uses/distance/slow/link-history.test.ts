@@ -6,7 +6,7 @@ import t from "tap";
 import { withLink } from "../../../../../chaos/uses/distance/question/ping/link.ts";
 import { parsePing } from "../../../../../chaos/uses/distance/question/ping/output.ts";
 import { timelineOf } from "../../../../../chaos/uses/distance/question/ping/timeline.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import { ask, askAgain, pingFile } from "./support.ts";
 
 const within = (index: number, from: number, count: number): boolean =>

@@ -8,7 +8,7 @@ import { askedLoadOf } from "../../../../../chaos/uses/distance/question/load-fl
 import { parseObjective } from "../../../../../chaos/uses/distance/question/objectives.ts";
 import { withLink } from "../../../../../chaos/uses/distance/question/ping/link.ts";
 import { objectivesOf } from "../../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import { MEASURED, point } from "../../../../reports/slow/limits/support.ts";
 import { sized } from "../../../../support/size.ts";
 import { ask } from "./support.ts";

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import type { Findings } from "../../../../../reports/limits/curves.ts";
 import { IOSTAT_BANNER, iostatReport } from "../../../../support/iostat.ts";
 import { commandHere } from "../../../cli/here.ts";

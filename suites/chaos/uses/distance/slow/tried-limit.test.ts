@@ -8,7 +8,7 @@ import {
   TRIES_MAX,
 } from "../../../../../chaos/uses/distance/measurement/placements.ts";
 import { objectivesOf } from "../../../../../chaos/uses/distance/question/settings.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 import type { Measurement } from "../../../../../reports/limits/sweep.ts";
 import { MEASURED, point, sweepOf } from "../../../../reports/slow/limits/support.ts";
 

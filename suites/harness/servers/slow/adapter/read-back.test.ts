@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import type { Clock } from "../../../../../harness/rig/connection.ts";
-import { readFromReplicas } from "../../../../../harness/workload/read-back.ts";
+import { readFromReplicas } from "../../../../../harness/workload/read-back/read-back.ts";
 
 /** The reads, as `milliseconds:keys`, of a replica on which each key appears at its time. */
 async function readsOf(appearsAtMs: Readonly<Record<string, number>>, redundantAtMs = 0) {

@@ -7,7 +7,7 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { VolatileDisk } from "../../../../../harness/servers/adapter/devices/volatile-disk.ts";
-import { forkRandom } from "../../../../../harness/workload/forked-random.ts";
+import { forkRandom } from "../../../../../harness/workload/random/forked-random.ts";
 
 const SIZE = 16 * 4_096;
 /** The start of an ext4 journal of two blocks. */

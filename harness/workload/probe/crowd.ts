@@ -5,10 +5,10 @@
  * It builds no backlog: each client waits for its reply, a client leaves at its first failure, and
  * the crowd grows only while replies are quick.
  */
-import type { Micros } from "../record/types.ts";
-import type { CrowdState } from "../rig/client.ts";
-import type { Clock } from "../rig/connection.ts";
-import type { Ending } from "./contract.ts";
+import type { Micros } from "../../record/types.ts";
+import type { CrowdState } from "../../rig/client.ts";
+import type { Clock } from "../../rig/connection.ts";
+import type { Ending } from "../contract.ts";
 
 const CLIENTS = { quick: 8, slow: 3, overloaded: 1 } as const;
 /** A longer queue would add noticeably to the wait of a write that survives a failover. */

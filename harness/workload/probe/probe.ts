@@ -4,19 +4,19 @@
  * along with the system that it measures.
  */
 
-import { isRateLimited } from "../check/clients/rate-limit.ts";
-import { type Micros, NOT_SENT } from "../record/types.ts";
-import type { Burst, ProbeStatus } from "../rig/client.ts";
-import type { Clock, SystemSession } from "../rig/connection.ts";
-import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
+import { isRateLimited } from "../../check/clients/rate-limit.ts";
+import { type Micros, NOT_SENT } from "../../record/types.ts";
+import type { Burst, ProbeStatus } from "../../rig/client.ts";
+import type { Clock, SystemSession } from "../../rig/connection.ts";
+import { type AgedQueue, createAgedQueue } from "../aged-queue.ts";
+import type { Ending } from "../contract.ts";
+import { type Choice, outcomeOf } from "../history/choice.ts";
+import { createSlotPool } from "../history/recorder.ts";
+import { type Loop, type Seat, startTimetable } from "../pacing/loops.ts";
 import type { Backlog } from "./backlog.ts";
 import { BurstPacer } from "./burst.ts";
-import { type Choice, outcomeOf } from "./choice.ts";
-import type { Ending } from "./contract.ts";
 import { Crowd } from "./crowd.ts";
-import { type Loop, type Seat, startTimetable } from "./loops.ts";
 import { OpenWrites } from "./open-writes.ts";
-import { createSlotPool } from "./recorder.ts";
 import { SteadinessMeter, windowSize } from "./steadiness.ts";
 
 export interface Probe extends Loop {

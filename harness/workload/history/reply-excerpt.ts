@@ -1,5 +1,5 @@
 /** Shortens the body of a failed HTTP reply to the text that the history keeps. */
-import { hideSecrets } from "../support/secrets.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 
 /** An error page may open with kilobytes of styles before its message. */
 export const FAILED_BODY_READ_MAX = 32_768;

@@ -2,7 +2,7 @@
  * Seeded random streams. Callers get one from `forkRandom`, so that a seed replays a run's choices.
  */
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
-import { invariant } from "../../node/core/invariant.ts";
+import { invariant } from "../../../node/core/invariant.ts";
 
 /** A stream of random numbers. */
 export interface Random {

@@ -3,7 +3,7 @@
  * is latin1, one character per byte, so arbitrary bytes pass through unchanged.
  */
 
-import type { Parsed } from "../record/parse.ts";
+import type { Parsed } from "../../record/parse.ts";
 
 export type Reply =
   | { readonly kind: "simple"; readonly text: string }

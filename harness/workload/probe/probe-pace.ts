@@ -1,9 +1,9 @@
 /** Chooses how often the probes send, and how long they wait for a reply. */
-import type { Micros } from "../record/types.ts";
-import { type Clock, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
-import type { WorkloadSpec } from "../rig/rig.ts";
+import type { Micros } from "../../record/types.ts";
+import { type Clock, type Endpoint, TIMEOUT_MS } from "../../rig/connection.ts";
+import type { WorkloadSpec } from "../../rig/rig.ts";
+import { sharedProbePeriodMs } from "../places.ts";
 import { chooseRate, openWritesFor, rateFor, warmUp } from "./capacity.ts";
-import { sharedProbePeriodMs } from "./places.ts";
 import { PROBE_PERIOD_US } from "./probe.ts";
 
 export interface ProbePace {

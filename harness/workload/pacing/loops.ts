@@ -2,11 +2,11 @@
  * The two ways to pace clients. In a closed loop each client waits for its reply, so the load falls
  * when the system stalls. An open loop keeps to a timetable, so queueing shows as latency.
  */
-import type { Micros } from "../record/types.ts";
-import type { Clock, DialOptions, SystemSession } from "../rig/connection.ts";
-import type { Choice } from "./choice.ts";
-import type { Ending } from "./contract.ts";
-import { createSlotPool, type Recorder, type Slot } from "./recorder.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Clock, DialOptions, SystemSession } from "../../rig/connection.ts";
+import type { Ending } from "../contract.ts";
+import type { Choice } from "../history/choice.ts";
+import { createSlotPool, type Recorder, type Slot } from "../history/recorder.ts";
 
 export interface Loop {
   /** Stops invoking operations and lets those in flight finish. */

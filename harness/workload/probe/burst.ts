@@ -2,10 +2,10 @@
  * Adds writes between the slots of the probe's timetable at the start of a warm-up. Compilers and
  * caches warm up by the number of requests, so at a low rate they would stay cold for a minute.
  */
-import type { Micros } from "../record/types.ts";
-import type { Burst } from "../rig/client.ts";
-import type { Clock } from "../rig/connection.ts";
-import type { Ending } from "./contract.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Burst } from "../../rig/client.ts";
+import type { Clock } from "../../rig/connection.ts";
+import type { Ending } from "../contract.ts";
 
 /** Keeps a system busy, but builds no queue that could outlast the burst. */
 const IN_FLIGHT_MAX = 2;

@@ -1,6 +1,6 @@
 /** Measures the client process's own event-loop lag, which could be mistaken for downtime. */
 
-import type { Micros } from "../record/types.ts";
+import type { Micros } from "../../record/types.ts";
 
 export interface LagMeter {
   /** Records that an event ran `lateUs` microseconds behind schedule. */

@@ -10,9 +10,9 @@
  * has it from its own time, so the wait counts as downtime. No queue builds up, which would turn a
  * slower link into an outage.
  */
-import type { RequestDetails } from "../record/request-details.ts";
-import { type Micros, NOT_SENT } from "../record/types.ts";
-import type { Clock, SystemSession } from "../rig/connection.ts";
+import type { RequestDetails } from "../../record/request-details.ts";
+import { type Micros, NOT_SENT } from "../../record/types.ts";
+import type { Clock, SystemSession } from "../../rig/connection.ts";
 
 interface Waiting {
   skippedSlots: number;

@@ -10,10 +10,10 @@
  * the guest is full. A full guest accepts only overwrites, and an overwritten value cannot be
  * checked.
  */
-import { invariant } from "../../node/core/invariant.ts";
-import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
-import { type KeyValueChoice as Choice, type Outcome, readBack } from "./choice.ts";
-import { forkRandom, type Random } from "./forked-random.ts";
+import { invariant } from "../../../node/core/invariant.ts";
+import { type AgedQueue, createAgedQueue } from "../aged-queue.ts";
+import { type KeyValueChoice as Choice, type Outcome, readBack } from "../history/choice.ts";
+import { forkRandom, type Random } from "../random/forked-random.ts";
 
 export interface ReferenceLoadOptions {
   readonly seed: number;

@@ -10,8 +10,8 @@
  *
  * The probe asks `admit` in each slot, and reports how each admitted request ended.
  */
-import type { Micros } from "../record/types.ts";
-import type { Ending } from "./contract.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Ending } from "../contract.ts";
 import { FAILED_SHARE_MAX } from "./steadiness.ts";
 
 /** The probe keeps its rate for this many timeouts, so a short outage is measured in every slot. */

@@ -6,8 +6,8 @@
  */
 
 import { connect, type Socket } from "node:net";
-import { type Address, type DialOptions, TIMEOUT_MS } from "../rig/connection.ts";
-import { BAD_REPLY } from "./choice.ts";
+import { type Address, type DialOptions, TIMEOUT_MS } from "../../rig/connection.ts";
+import { BAD_REPLY } from "../history/choice.ts";
 import { createReplyDecoder, encodeCommand, type Reply, type ReplyDecoder } from "./resp.ts";
 
 export type Target = Address;

@@ -3,8 +3,8 @@
  * file validates what a generator returns, and translates it to the arguments of a client's method.
  */
 import { inspect } from "node:util";
-import type { Json, OperationName } from "../record/types.ts";
-import type { Call, Ending } from "./contract.ts";
+import type { Json, OperationName } from "../../record/types.ts";
+import type { Call, Ending } from "../contract.ts";
 
 interface Common {
   readonly key: string;

@@ -4,18 +4,18 @@
  * each operation through a `Slot`, which takes a new process number when needed.
  */
 
-import { invariant } from "../../node/core/invariant.ts";
+import { invariant } from "../../../node/core/invariant.ts";
 import {
   ABORTED,
   type HistoryEvent,
   type HistoryLine,
   type HistoryPhase,
   type Micros,
-} from "../record/types.ts";
-import type { SystemSession } from "../rig/connection.ts";
-import { hideSecrets } from "../support/secrets.ts";
+} from "../../record/types.ts";
+import type { SystemSession } from "../../rig/connection.ts";
+import { hideSecrets } from "../../support/secrets.ts";
+import type { Ending } from "../contract.ts";
 import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
-import type { Ending } from "./contract.ts";
 import { excerptOf } from "./reply-excerpt.ts";
 
 /** A client with at most one operation in flight. */

@@ -3,12 +3,12 @@
  * read is retried until it succeeds or the system stops replying.
  */
 
-import type { Micros } from "../record/types.ts";
-import { type Clock, notConnected, type SystemSession } from "../rig/connection.ts";
-import type { Bulk } from "./bulk.ts";
-import type { Choice } from "./choice.ts";
+import type { Micros } from "../../record/types.ts";
+import { type Clock, notConnected, type SystemSession } from "../../rig/connection.ts";
+import type { Choice } from "../history/choice.ts";
+import { createSlotPool, type Recorder } from "../history/recorder.ts";
+import type { Bulk } from "../pacing/bulk.ts";
 import { readProgress } from "./read-progress.ts";
-import { createSlotPool, type Recorder } from "./recorder.ts";
 
 export interface Reading {
   readonly bulk: Bulk;

@@ -14,9 +14,9 @@
  * The client calls `sent` for each probe, and the returned function when that probe ends.
  */
 
-import { hasQueueChanged } from "../check/clients/queueing.ts";
-import type { Micros } from "../record/types.ts";
-import type { ProbeStatus } from "../rig/client.ts";
+import { hasQueueChanged } from "../../check/clients/queueing.ts";
+import type { Micros } from "../../record/types.ts";
+import type { ProbeStatus } from "../../rig/client.ts";
 
 /**
  * The window of latest probes covers half a second, within a range of counts. At a low rate, `min`

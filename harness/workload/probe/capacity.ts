@@ -4,9 +4,9 @@
  * These requests come before the warm-up, and are not part of the history.
  */
 
-import { isRateLimited } from "../check/clients/rate-limit.ts";
-import type { Micros } from "../record/types.ts";
-import type { Clock, SystemSession } from "../rig/connection.ts";
+import { isRateLimited } from "../../check/clients/rate-limit.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Clock, SystemSession } from "../../rig/connection.ts";
 
 /**
  * At half its capacity, an application clears an outage's backlog in as long as the outage took.

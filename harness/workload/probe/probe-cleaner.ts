@@ -3,10 +3,10 @@
  * a new key at a fixed rate. An application with little memory can then run for hours.
  */
 
-import type { Clock, Pace } from "../rig/connection.ts";
-import type { AgedQueue } from "./aged-queue.ts";
-import { Bulk, inOrder } from "./bulk.ts";
-import type { Loop, Seat } from "./loops.ts";
+import type { Clock, Pace } from "../../rig/connection.ts";
+import type { AgedQueue } from "../aged-queue.ts";
+import { Bulk, inOrder } from "../pacing/bulk.ts";
+import type { Loop, Seat } from "../pacing/loops.ts";
 
 export interface ProbeCleanerOptions {
   readonly seat: Seat;

@@ -3,11 +3,11 @@
  * reads and the deletion of old keys use it. A seat (loops.ts) is a place to connect to, together
  * with the recorder of its history.
  */
-import type { Micros } from "../record/types.ts";
-import type { Clock, Pace, SystemSession } from "../rig/connection.ts";
-import type { Choice } from "./choice.ts";
+import type { Micros } from "../../record/types.ts";
+import type { Clock, Pace, SystemSession } from "../../rig/connection.ts";
+import type { Choice } from "../history/choice.ts";
+import { createSlotPool, type Slot } from "../history/recorder.ts";
 import type { Seat } from "./loops.ts";
-import { createSlotPool, type Slot } from "./recorder.ts";
 
 export interface Batch {
   /** The next operation. Undefined: there are no more. */
