@@ -18,7 +18,7 @@ import type { Address } from "../../harness/rig/connection.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { addSecretPattern } from "../../harness/support/secrets.ts";
 import { loadWorkload } from "../../harness/workload/registry.ts";
-import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/inputs.ts";
+import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/syntax/inputs.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { bedStarter } from "../run/beds.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";

@@ -22,7 +22,7 @@ import { operationsOfClient } from "../../harness/workload/clients/guest-endpoin
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
 import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
-import { mistake } from "../../harness/workload/requests/mistake.ts";
+import { mistake } from "../../harness/workload/requests/syntax/mistake.ts";
 import { addressOfUrl, traitsOf } from "../../harness/workload/traits.ts";
 import {
   originCheckOf,

@@ -38,7 +38,7 @@ import type { GuestClient } from "./contract.ts";
 import { createRecorder } from "./history/recorder.ts";
 import { realClock } from "./real-clock.ts";
 import { loadWorkload } from "./registry.ts";
-import type { SetupRecord } from "./requests/setup-record.ts";
+import type { SetupRecord } from "./requests/sending/setup-record.ts";
 import { traitsOf } from "./traits.ts";
 import { type LoadOptions, RunningLoad } from "./workload.ts";
 

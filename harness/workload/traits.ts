@@ -9,10 +9,10 @@ import { isThisMachine } from "../docker/file/published.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
-import { isRequestFile, type Origin, requestFileAt } from "./requests/file.ts";
-import type { SentInputs } from "./requests/inputs.ts";
 import { RequestLoad, type RequestSetting } from "./requests/load.ts";
-import { unverifiableIn } from "./requests/setup-record.ts";
+import { unverifiableIn } from "./requests/sending/setup-record.ts";
+import { isRequestFile, type Origin, requestFileAt } from "./requests/syntax/file.ts";
+import type { SentInputs } from "./requests/syntax/inputs.ts";
 
 export interface WorkloadTraits {
   /** Its HTTP requests take the place of the probe's writes, and it has no other clients. */

@@ -9,7 +9,7 @@ import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
 import type { SecretPattern } from "../../../harness/support/secrets.ts";
-import type { SentInputs } from "../../../harness/workload/requests/inputs.ts";
+import type { SentInputs } from "../../../harness/workload/requests/syntax/inputs.ts";
 import type { Proof } from "../../faults/fault.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { HandFault } from "../../plan/steps.ts";

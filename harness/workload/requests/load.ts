@@ -13,19 +13,19 @@ import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
 import type { Choice, KeyValueChoice } from "../history/choice.ts";
 import type { Recorder, Slot } from "../history/recorder.ts";
-import { Application, type Write } from "./application.ts";
-import type { WithCopy } from "./capacity.ts";
-import type { RequestFile } from "./file.ts";
-import { readAll } from "./final-reads.ts";
-import { nextId } from "./ids.ts";
-import { ListingWatch, WATCH_TIMEOUT_MS } from "./listing-watch.ts";
-import { confirm, firstWrite, prove } from "./proof.ts";
-import { recordFindings } from "./recorded-reads.ts";
-import type { Read } from "./request.ts";
-import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
-import type { SetupRecord } from "./setup-record.ts";
-import { compareSlots } from "./slots.ts";
-import { Writer } from "./writer.ts";
+import { confirm, firstWrite, prove } from "./proof/proof.ts";
+import type { WithCopy } from "./read-back/capacity.ts";
+import { readAll } from "./read-back/final-reads.ts";
+import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
+import { recordFindings } from "./read-back/recorded-reads.ts";
+import { compareSlots } from "./read-back/slots.ts";
+import { Application, type Write } from "./sending/application.ts";
+import { nextId } from "./sending/ids.ts";
+import { READ_TIMEOUT_MS, type Reader } from "./sending/search.ts";
+import type { SetupRecord } from "./sending/setup-record.ts";
+import { Writer } from "./sending/writer.ts";
+import type { RequestFile } from "./syntax/file.ts";
+import type { Read } from "./syntax/request.ts";
 
 /**
  * How long to wait for missing writes after the faults. BullMQ redelivers a job after up to 60 s,

@@ -1,8 +1,8 @@
 /** A request file is sent to a container with all that it reads, and nothing else. */
 import { join } from "node:path";
 import t from "tap";
-import { parseRequestFile } from "../../../harness/workload/requests/file.ts";
-import { Inputs } from "../../../harness/workload/requests/inputs.ts";
+import { parseRequestFile } from "../../../harness/workload/requests/syntax/file.ts";
+import { Inputs } from "../../../harness/workload/requests/syntax/inputs.ts";
 
 await t.test("the inputs are the files and variables that were used", async (t) => {
   const files = {

@@ -13,8 +13,8 @@ import type { GuestSource } from "../../../../harness/guests/compose/read/source
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
-import { requestFileAt } from "../../../../harness/workload/requests/file.ts";
-import { type Line, mistake } from "../../../../harness/workload/requests/mistake.ts";
+import { requestFileAt } from "../../../../harness/workload/requests/syntax/file.ts";
+import { type Line, mistake } from "../../../../harness/workload/requests/syntax/mistake.ts";
 import { addressOfUrl, traitsOf } from "../../../../harness/workload/traits.ts";
 
 /** The user `node` of Faultline's image. */

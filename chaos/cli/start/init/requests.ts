@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import { contentOf } from "../../../../harness/docker/file/sources.ts";
 import type { Entrance } from "../../../../harness/rig/definition.ts";
-import { parseInclude } from "../../../../harness/workload/requests/request.ts";
+import { parseInclude } from "../../../../harness/workload/requests/syntax/request.ts";
 
 export const REQUESTS_FILE = "requests.http";
 const OTHERS_MAX = 8;

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 
 const FILE = `@password = by-variable-1
 # @name setup

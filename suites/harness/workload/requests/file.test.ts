@@ -6,11 +6,14 @@
 import { join } from "node:path";
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
-import { fieldReader } from "../../../../harness/workload/requests/fields.ts";
-import { isRequestFile, parseRequestFile } from "../../../../harness/workload/requests/file.ts";
-import { listingOf, nextId } from "../../../../harness/workload/requests/ids.ts";
-import { keysOf, parseJson, textAt } from "../../../../harness/workload/requests/json.ts";
-import { render, type Template } from "../../../../harness/workload/requests/variables.ts";
+import { listingOf, nextId } from "../../../../harness/workload/requests/sending/ids.ts";
+import { fieldReader } from "../../../../harness/workload/requests/syntax/fields.ts";
+import {
+  isRequestFile,
+  parseRequestFile,
+} from "../../../../harness/workload/requests/syntax/file.ts";
+import { keysOf, parseJson, textAt } from "../../../../harness/workload/requests/syntax/json.ts";
+import { render, type Template } from "../../../../harness/workload/requests/syntax/variables.ts";
 
 const dir = t.testdir({
   ".env": "FROM_FILE='dot env value'\n",

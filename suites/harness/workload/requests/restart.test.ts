@@ -1,7 +1,7 @@
 /** A setup and a proof that were sent natively, before the application restarted in its VM. */
 import t from "tap";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
-import { unverifiableIn } from "../../../../harness/workload/requests/setup-record.ts";
+import { unverifiableIn } from "../../../../harness/workload/requests/sending/setup-record.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Shop, shopWith } from "./shop.ts";
 
 const BEFORE = { precedesRestart: true, skipsPauses: true };

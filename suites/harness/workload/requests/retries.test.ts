@@ -1,6 +1,6 @@
 /** With `# @retry`, an unanswered write is sent again, and must then be stored exactly once. */
 import t from "tap";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { brokenRules, invokesIn } from "../kept-history.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
 import { proved } from "./shop.ts";

@@ -1,8 +1,8 @@
 /** A write of several requests, here one that creates a record and one that uploads its file. */
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
-import { Inputs } from "../../../../harness/workload/requests/inputs.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { Inputs } from "../../../../harness/workload/requests/syntax/inputs.ts";
 import { proved, type Reply, Shop } from "./shop.ts";
 
 t.setTimeout(300_000);

@@ -3,7 +3,7 @@
  * without an acknowledgement. The application is a fake with two tables (ledger.ts).
  */
 import t from "tap";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { brokenRules } from "../kept-history.ts";
 import { BY_ID, Ledger, ledgerFile, TABLES } from "./ledger.ts";
 import { proved } from "./shop.ts";

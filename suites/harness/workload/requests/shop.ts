@@ -10,9 +10,12 @@ import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
-import { parseRequestFile, type RequestFile } from "../../../../harness/workload/requests/file.ts";
 import { RequestLoad, setupSentTo } from "../../../../harness/workload/requests/load.ts";
-import type { SetupRecord } from "../../../../harness/workload/requests/setup-record.ts";
+import type { SetupRecord } from "../../../../harness/workload/requests/sending/setup-record.ts";
+import {
+  parseRequestFile,
+  type RequestFile,
+} from "../../../../harness/workload/requests/syntax/file.ts";
 import { bench, endpointOf } from "../bench.ts";
 
 export const PASSWORD = "open sesame/42";

@@ -5,8 +5,8 @@
  */
 
 import { randomInt } from "node:crypto";
-import { countsOf } from "../../check/shared/stats.ts";
-import { entriesOf, parseJson } from "./json.ts";
+import { countsOf } from "../../../check/shared/stats.ts";
+import { entriesOf, parseJson } from "../syntax/json.ts";
 
 /**
  * Ten digits that fit a 32-bit column, and are no Unix time since 2017. The random start keeps runs

@@ -3,14 +3,14 @@
  * and reads the writes back. `refusal` quotes the HTTP exchanges that show the problem, and hides
  * their secrets.
  */
-import { HarnessError, type HarnessErrorCode } from "../../support/errors.ts";
-import { HIDDEN } from "../../support/secrets.ts";
-import type { Exchange } from "./application.ts";
-import { hasErrors } from "./expectations.ts";
-import { mapLeaves, parseJson } from "./json.ts";
-import { SEE_REFERENCE } from "./mistake.ts";
-import type { Reader } from "./search.ts";
-import { render } from "./variables.ts";
+import { HarnessError, type HarnessErrorCode } from "../../../support/errors.ts";
+import { HIDDEN } from "../../../support/secrets.ts";
+import type { Exchange } from "../sending/application.ts";
+import type { Reader } from "../sending/search.ts";
+import { hasErrors } from "../syntax/expectations.ts";
+import { mapLeaves, parseJson } from "../syntax/json.ts";
+import { SEE_REFERENCE } from "../syntax/mistake.ts";
+import { render } from "../syntax/variables.ts";
 
 /** Characters shown of each quoted line. They fill five lines of a terminal. */
 const SHOWN_MAX = 400;

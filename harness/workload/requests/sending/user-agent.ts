@@ -2,12 +2,12 @@
  * Sends one request of a user's `.http` file as an editor's HTTP client would, with cookies and
  * redirects. `UserAgent.send` contacts only the hosts that the file names.
  */
-import { addSecret } from "../../support/secrets.ts";
-import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import { addSecret } from "../../../support/secrets.ts";
+import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
+import type { RequestFile } from "../syntax/file.ts";
+import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "../syntax/request.ts";
+import { render } from "../syntax/variables.ts";
 import type { Cookies } from "./cookies.ts";
-import type { RequestFile } from "./file.ts";
-import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "./request.ts";
-import { render } from "./variables.ts";
 
 const REDIRECTS_MAX = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];

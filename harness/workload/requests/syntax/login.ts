@@ -3,7 +3,7 @@
  * application.ts sends only its requests again and replaces only credentials. Repeating the whole
  * setup could create a second bucket or project, which would hide the writes in the first.
  */
-import type { HttpReply } from "../clients/http.ts";
+import type { HttpReply } from "../../clients/http.ts";
 import { isSuccess } from "./expectations.ts";
 import { isLoginPage } from "./redirects.ts";
 import type { Request } from "./request.ts";

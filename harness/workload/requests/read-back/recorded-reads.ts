@@ -8,12 +8,12 @@ import {
   FAILING_READ_KEY,
   NEW_WRITE_KEY,
   UNREADABLE,
-} from "../../record/read-back-codes.ts";
-import type { ReadDescription, RequestDetails } from "../../record/request-details.ts";
-import type { Ending, SystemSession } from "../../rig/connection.ts";
-import { type Choice, readBack } from "../history/choice.ts";
-import type { Slot } from "../history/recorder.ts";
-import type { Application, Write } from "./application.ts";
+} from "../../../record/read-back-codes.ts";
+import type { ReadDescription, RequestDetails } from "../../../record/request-details.ts";
+import type { Ending, SystemSession } from "../../../rig/connection.ts";
+import { type Choice, readBack } from "../../history/choice.ts";
+import type { Slot } from "../../history/recorder.ts";
+import type { Application, Write } from "../sending/application.ts";
 import type { Answer, Findings } from "./final-reads.ts";
 
 export interface ReadWrites {

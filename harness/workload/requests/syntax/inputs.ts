@@ -3,7 +3,7 @@
  * each, so that a process in a container can parse the same file without the user's disk.
  */
 import { existsSync } from "node:fs";
-import { isText, MIB, readBytesSync, readTextSync } from "../../support/input/text-file.ts";
+import { isText, MIB, readBytesSync, readTextSync } from "../../../support/input/text-file.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 

@@ -3,10 +3,10 @@
  * values to give the headers and body to send (`renderMessage`).
  */
 import { resolve } from "node:path";
-import type { ReadDescription } from "../../record/request-details.ts";
-import { messageOf } from "../../support/errors.ts";
-import { addSecret } from "../../support/secrets.ts";
-import type { HttpRequest } from "../clients/http.ts";
+import type { ReadDescription } from "../../../record/request-details.ts";
+import { messageOf } from "../../../support/errors.ts";
+import { addSecret } from "../../../support/secrets.ts";
+import type { HttpRequest } from "../../clients/http.ts";
 import { type Expectation, parseExpectation } from "./expectations.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { type Block, parseRequest, type RawRequest } from "./syntax.ts";

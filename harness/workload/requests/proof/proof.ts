@@ -4,16 +4,16 @@
  * that returns all writes, must also hold a burst of them.
  */
 
-import { isRateLimited, RATE_LIMIT_ADVICE } from "../../check/clients/rate-limit.ts";
-import { HarnessError } from "../../support/errors.ts";
-import { type Exchange, lacking, type Write } from "./application.ts";
-import { isSuccess } from "./expectations.ts";
-import { idsIn, nextId } from "./ids.ts";
-import { formTargetOf, locationsLike } from "./redirects.ts";
-import type { Read } from "./request.ts";
-import { ABSENT, IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../check/clients/rate-limit.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import { type Exchange, lacking, type Write } from "../sending/application.ts";
+import { idsIn, nextId } from "../sending/ids.ts";
+import { ABSENT, IN_FLIGHT, inParallel, RETRY_MS, type Reader, Search } from "../sending/search.ts";
+import { isSuccess } from "../syntax/expectations.ts";
+import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
+import type { Read } from "../syntax/request.ts";
+import { render } from "../syntax/variables.ts";
 import { refusal } from "./transcript.ts";
-import { render } from "./variables.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
 const BURST = 100;

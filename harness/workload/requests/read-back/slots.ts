@@ -4,14 +4,14 @@
  * that it serves at once without refusing any. They are counted, so no time decides the result.
  */
 
-import { TOO_MANY_REQUESTS } from "../../check/clients/rate-limit.ts";
-import type { EventFields } from "../../record/event-fields.ts";
-import { messageOf } from "../../support/errors.ts";
+import { TOO_MANY_REQUESTS } from "../../../check/clients/rate-limit.ts";
+import type { EventFields } from "../../../record/event-fields.ts";
+import { messageOf } from "../../../support/errors.ts";
+import { firstWrite } from "../proof/proof.ts";
+import { nextId } from "../sending/ids.ts";
+import type { Reader } from "../sending/search.ts";
+import type { RequestFile } from "../syntax/file.ts";
 import type { WithCopy } from "./capacity.ts";
-import type { RequestFile } from "./file.ts";
-import { nextId } from "./ids.ts";
-import { firstWrite } from "./proof.ts";
-import type { Reader } from "./search.ts";
 
 export interface SlotTrial {
   /** The most requests that may be sent at once. */

@@ -3,7 +3,7 @@
  * with a redirect, and refuses one with a redirect too: to the login page, or back to the form.
  * Before any fault, proof.ts learns where the stored writes lead.
  */
-import type { HttpReply } from "../clients/http.ts";
+import type { HttpReply } from "../../clients/http.ts";
 
 const LOGIN_PAGE = /(?<![a-z])(?:log[-_]?[io]n|sign[-_]?in|sso|oauth2?|authorize)(?![a-z])/i;
 

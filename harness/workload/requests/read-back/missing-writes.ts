@@ -3,13 +3,13 @@
  * `searchFor` waits for missing writes, and then finds out with one new write why they are
  * missing. A listing is a read that returns all writes, and may have a size limit.
  */
-import { PROGRESS_EVERY_MS } from "../read-back/read-progress.ts";
-import type { Write } from "./application.ts";
+import { PROGRESS_EVERY_MS } from "../../read-back/read-progress.ts";
+import type { Write } from "../sending/application.ts";
+import { type Reader, Search } from "../sending/search.ts";
+import { showsExpiredLogin } from "../syntax/login.ts";
+import type { Read } from "../syntax/request.ts";
 import { capacityOf, type Trial } from "./capacity.ts";
 import type { ListingWatch } from "./listing-watch.ts";
-import { showsExpiredLogin } from "./login.ts";
-import type { Read } from "./request.ts";
-import { type Reader, Search } from "./search.ts";
 
 /** What it means that a write was not found. */
 export type Absence =

@@ -3,15 +3,15 @@
  * the acknowledged writes, and any open write that another read shows. An open write is one that
  * got no acknowledgement. The reads run side by side, so they share the wait for queues.
  */
-import { DESTROYED, UNREADABLE } from "../../record/read-back-codes.ts";
-import { readProgress } from "../read-back/read-progress.ts";
-import type { Write } from "./application.ts";
+import { DESTROYED, UNREADABLE } from "../../../record/read-back-codes.ts";
+import { readProgress } from "../../read-back/read-progress.ts";
+import { learnWhetherEarly } from "../proof/proof.ts";
+import type { Write } from "../sending/application.ts";
+import { IN_FLIGHT, Search, writeOne } from "../sending/search.ts";
+import type { Read } from "../syntax/request.ts";
+import { render } from "../syntax/variables.ts";
 import { type FailingRead, failingReadOf } from "./failing-reads.ts";
 import { type Absence, type ReadBack, searchFor } from "./missing-writes.ts";
-import { learnWhetherEarly } from "./proof.ts";
-import type { Read } from "./request.ts";
-import { IN_FLIGHT, Search, writeOne } from "./search.ts";
-import { render } from "./variables.ts";
 
 /** What one read says of one write. */
 export interface Answer {

@@ -3,11 +3,11 @@
  * `# @retry` it sends an unanswered write again. A retry is an operation of its own in the history,
  * so downtime is measured by first attempts alone.
  */
-import type { Micros } from "../../record/types.ts";
-import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
-import { type HttpSender, requestEndpoint } from "../clients/http.ts";
-import type { KeyValueChoice } from "../history/choice.ts";
-import { createSlotPool, type Recorder, type Slot } from "../history/recorder.ts";
+import type { Micros } from "../../../record/types.ts";
+import type { Clock, Ending, Endpoint, SystemSession } from "../../../rig/connection.ts";
+import { type HttpSender, requestEndpoint } from "../../clients/http.ts";
+import type { KeyValueChoice } from "../../history/choice.ts";
+import { createSlotPool, type Recorder, type Slot } from "../../history/recorder.ts";
 import type { Exchange, Submission, Write } from "./application.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./search.ts";
 

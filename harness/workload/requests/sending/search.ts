@@ -3,12 +3,12 @@
  * application's queues drain. The read either fetches one write, or is a listing that returns them
  * all. proof.ts uses it before the faults, and missing-writes.ts after them.
  */
-import type { HttpSender } from "../clients/http.ts";
+import type { HttpSender } from "../../clients/http.ts";
+import type { Read } from "../syntax/request.ts";
+import { type Reference, renderBytes } from "../syntax/variables.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
 import { isStartOf, likenessOf } from "./reply-shape.ts";
-import type { Read } from "./request.ts";
-import { type Reference, renderBytes } from "./variables.ts";
 
 /** An application to read from, with the connection and clock to use. */
 export interface Reader {

@@ -7,9 +7,9 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
-import { invariant } from "../../../node/core/invariant.ts";
-import { HarnessError } from "../../support/errors.ts";
-import { addSecret } from "../../support/secrets.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import { addSecret } from "../../../support/secrets.ts";
 import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";

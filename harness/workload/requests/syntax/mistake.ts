@@ -1,5 +1,5 @@
 /** A line of a `.http` request file with its position, and the error that points at one. */
-import { HarnessError } from "../../support/errors.ts";
+import { HarnessError } from "../../../support/errors.ts";
 
 export const SEE_REFERENCE = "See docs/reference/http-files.md.";
 

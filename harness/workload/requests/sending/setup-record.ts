@@ -4,11 +4,11 @@
  *
  * At Level 3 the application restarts between the two, and loses what it kept only in memory.
  */
-import type { HttpReply, HttpSender } from "../clients/http.ts";
-import type { RequestFile } from "./file.ts";
+import type { HttpReply, HttpSender } from "../../clients/http.ts";
+import type { RequestFile } from "../syntax/file.ts";
+import { sendsPasswordToLoginPage } from "../syntax/login.ts";
+import type { Request } from "../syntax/request.ts";
 import type { Lessons } from "./lessons.ts";
-import { sendsPasswordToLoginPage } from "./login.ts";
-import type { Request } from "./request.ts";
 
 export type Sender = Pick<HttpSender, "send">;
 

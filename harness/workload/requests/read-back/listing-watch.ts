@@ -3,9 +3,9 @@
  * good was either broken by a fault, or has outgrown a limit. Where no fresh copy of the system can
  * show which, the moment of the first failure does.
  */
-import type { Micros } from "../../record/types.ts";
-import type { Read } from "./request.ts";
-import type { Reader } from "./search.ts";
+import type { Micros } from "../../../record/types.ts";
+import type { Reader } from "../sending/search.ts";
+import type { Read } from "../syntax/request.ts";
 
 /** The watch needs no slower reply, and must not stay behind a request that a crash has cut off. */
 export const WATCH_TIMEOUT_MS = 1_000;

@@ -3,7 +3,7 @@
  * without a top-level `errors`, which is how GraphQL reports a failure. A request's `# @expect`
  * lines state any other rule.
  */
-import type { HttpReply } from "../clients/http.ts";
+import type { HttpReply } from "../../clients/http.ts";
 import { type FieldReader, fieldReader } from "./fields.ts";
 import { entriesOf, parseJson } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";

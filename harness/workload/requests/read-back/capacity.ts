@@ -3,12 +3,12 @@
  * missing-writes.ts asks when a new write does not show in it. A size limit and a hung worker look
  * the same, so the same number of writes goes to a fresh copy of the system that no fault has hit.
  */
-import { messageOf } from "../../support/errors.ts";
-import type { Write } from "./application.ts";
-import { entriesIn, type Listing, nextId } from "./ids.ts";
-import { firstWrite } from "./proof.ts";
-import type { Read } from "./request.ts";
-import { inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
+import { messageOf } from "../../../support/errors.ts";
+import { firstWrite } from "../proof/proof.ts";
+import type { Write } from "../sending/application.ts";
+import { entriesIn, type Listing, nextId } from "../sending/ids.ts";
+import { inParallel, RETRY_MS, type Reader, Search } from "../sending/search.ts";
+import type { Read } from "../syntax/request.ts";
 
 /** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */
 export type WithCopy = <Result>(use: (copy: Reader) => Promise<Result>) => Promise<Result>;

@@ -1,5 +1,5 @@
 /** Recognises a reply that an application has given before, such as its own "no such id". */
-import type { HttpReply } from "../clients/http.ts";
+import type { HttpReply } from "../../clients/http.ts";
 
 export type Sample = Pick<HttpReply, "status" | "body">;
 type IsLike = (reply: Sample) => boolean;

@@ -3,22 +3,22 @@
  * usually reads that find it, and setup requests such as a login. `Application` sends the setup
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
-import { invariant } from "../../../node/core/invariant.ts";
-import { addSecret } from "../../support/secrets.ts";
-import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
+import { addSecret } from "../../../support/secrets.ts";
+import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
+import { objectionTo } from "../syntax/expectations.ts";
+import type { Message } from "../syntax/fields.ts";
+import type { RequestFile } from "../syntax/file.ts";
+import { mapLeaves, parseJson } from "../syntax/json.ts";
+import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
+import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts";
+import { type Read, type Request, renderMessage } from "../syntax/request.ts";
+import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
 import { Cookies } from "./cookies.ts";
-import { objectionTo } from "./expectations.ts";
-import type { Message } from "./fields.ts";
-import type { RequestFile } from "./file.ts";
 import { idsIn, nextId } from "./ids.ts";
-import { mapLeaves, parseJson } from "./json.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
-import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
-import { formTargetOf, isLoginPage, locationsLike } from "./redirects.ts";
-import { type Read, type Request, renderMessage } from "./request.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
-import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
 
 export interface Exchange {
   readonly request: Request;

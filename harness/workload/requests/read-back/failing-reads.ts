@@ -3,14 +3,14 @@
  * the read-back. The probe only writes, so it misses an application that takes writes
  * again but can no longer read them, as after one corrupt file among many.
  */
-import { counted } from "../../check/shared/wording.ts";
-import { UNREADABLE } from "../../record/read-back-codes.ts";
-import type { RequestDetails } from "../../record/request-details.ts";
-import { messageOf } from "../../support/errors.ts";
-import type { Write } from "./application.ts";
+import { counted } from "../../../check/shared/wording.ts";
+import { UNREADABLE } from "../../../record/read-back-codes.ts";
+import type { RequestDetails } from "../../../record/request-details.ts";
+import { messageOf } from "../../../support/errors.ts";
+import type { Write } from "../sending/application.ts";
+import { Search } from "../sending/search.ts";
 import { writeAndRead } from "./capacity.ts";
 import type { ReadBack } from "./missing-writes.ts";
-import { Search } from "./search.ts";
 
 export interface FailingRead {
   /** For the history's read of `FAILING_READ_KEY`. */
