@@ -10,6 +10,7 @@ import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineSpec } from "../core/machine/entry.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import type { HostView } from "../core/machine/host-view.ts";
 import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
@@ -144,6 +145,10 @@ export class NativeClient implements MachineClient {
   listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
     if (this.#running?.machine.listFiles === undefined) done(null);
     else this.#running.machine.listFiles(done);
+  }
+
+  watchFlushes(watch: FlushWatch | null): boolean {
+    return this.#running?.machine.watchFlushes?.(watch) ?? false;
   }
 
   powerOn(): boolean {

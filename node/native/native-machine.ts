@@ -12,9 +12,11 @@ import { startEmulator } from "../block/emulator.ts";
 import type { ChangedFile } from "../block/page-cache.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { withDiskWaits } from "./disk-waits.ts";
+import { FlushTap } from "./flush-tap.ts";
 import { Members } from "./members.ts";
 import { NO_TRAFFIC, type Program } from "./program.ts";
 import { claimPort, untilReachable, untilReady } from "./readiness.ts";
@@ -49,6 +51,7 @@ export class NativeMachine implements Program {
   #reboots = 0;
   #isOff = false;
   #sandbox: Sandbox | null = null;
+  #tap: FlushTap | null = null;
   #timer: NodeJS.Timeout | undefined;
   #endIoPeriod: (() => void) | undefined;
   /** From then on a VM keeps its route, so the clients of one that is off are refused at once. */
@@ -131,10 +134,7 @@ export class NativeMachine implements Program {
     }
     const shared = {
       ...file,
-      device: withDiskWaits(supervisor.watch(this.volume), (wait) => {
-        if (this.isServing && !this.#ending.signal.aborted)
-          this.#host.report("guest-disk-wait", { ...wait });
-      }),
+      device: this.#openDevice(supervisor),
       onOutput: (line: string) => supervisor.takeOutput(line),
       onExit: (how: string, hasExitStatus: boolean, shutdown?: Exit["shutdown"]) =>
         this.#takeExit({ how, hasExitStatus, shutdown }),
@@ -164,6 +164,17 @@ export class NativeMachine implements Program {
           onMounted: () => void this.#awaitStart(supervisor),
         });
     this.#sandbox.setFrozen(this.#isFrozen);
+  }
+
+  /** The tap is outermost, so a flush that it holds is no wait for the disk. */
+  #openDevice(supervisor: Supervisor): FlushTap {
+    const timed = withDiskWaits(supervisor.watch(this.volume), (wait) => {
+      if (this.isServing && !this.#ending.signal.aborted)
+        this.#host.report("guest-disk-wait", { ...wait });
+    });
+    this.#tap?.close();
+    this.#tap = new FlushTap(timed, this.#host.report);
+    return this.#tap;
   }
 
   async #awaitBoot(supervisor: Supervisor): Promise<void> {
@@ -282,6 +293,11 @@ export class NativeMachine implements Program {
     else done(null);
   }
 
+  watchFlushes(watch: FlushWatch | null): boolean {
+    if (this.isServing) this.#tap?.watch(watch);
+    return this.isServing;
+  }
+
   /** Kills the program. The next run reports a trap. */
   fail(why: string): void {
     // A late failure of a stopped program must not revoke the route of the next boot.
@@ -290,6 +306,7 @@ export class NativeMachine implements Program {
     this.#supervisor.stop();
     this.#host.revokeRoute();
     this.#sandbox?.cutPower();
+    this.#tap?.close();
     this.wake();
   }
 
@@ -300,6 +317,7 @@ export class NativeMachine implements Program {
     this.#host.revokeRoute();
     clearTimeout(this.#timer);
     this.#sandbox?.cutPower();
+    this.#tap?.close();
     void Promise.resolve(this.#sandbox?.ended).then(done);
   }
 

@@ -1,6 +1,7 @@
 import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import type { MirroredVolume, StoredVolume } from "./volume.ts";
 
 /** One boot of a native guest, as node/native/native-client.ts drives it. */
@@ -20,6 +21,8 @@ export interface Program {
   flush(done: () => void): void;
   /** The files that have changed since then. Null if they are out of reach. */
   listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
+  /** Replaces the watch of its flushes, or with null ends it. False if they are out of reach. */
+  watchFlushes?(watch: FlushWatch | null): boolean;
   /** Kills it. The next run reports a trap. */
   fail(why: string): void;
   /** Calls `done` once its processes are gone. */

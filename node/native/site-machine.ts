@@ -17,6 +17,7 @@ import {
 } from "../core/dr/copy.ts";
 import { invariant } from "../core/invariant.ts";
 import type { Entry, GuestWrite, MachineResult } from "../core/machine/entry.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import { type Lba, ZERO_BLOCK_SUM } from "../core/units.ts";
 import { type GuestProgram, NO_TRAFFIC, type Program } from "./program.ts";
 import { type Routine, RoutineRunner } from "./routine.ts";
@@ -162,6 +163,10 @@ export class SiteMachine implements Program {
   listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
     if (this.#phase.guest?.listFiles === undefined) done(null);
     else this.#phase.guest.listFiles(done);
+  }
+
+  watchFlushes(watch: FlushWatch | null): boolean {
+    return this.#phase.guest?.watchFlushes?.(watch) ?? false;
   }
 
   powerOn(): boolean {

@@ -2,6 +2,7 @@
  * How a real or simulated host drives a machine, its instance of a VM. The host calls a
  * `MachineClient` on behalf of its core, and gets the results through `MachineCallbacks`.
  */
+
 import type { VmBoot } from "../core/identity.ts";
 import type {
   BootBlock,
@@ -10,6 +11,7 @@ import type {
   MachineResult,
   RestoredMachine,
 } from "../core/machine/entry.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import type { HostView } from "../core/machine/host-view.ts";
 import type { MachineTraits } from "../core/machine/traits.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
@@ -84,4 +86,6 @@ export interface MachineClient {
   flush?(done: () => void): void;
   /** The guest's files that have changed since the last `flush`. Null if they are out of reach. */
   listFiles?(done: (files: readonly object[] | null) => void): void;
+  /** Replaces the watch of its flushes, or with null ends it. False if they are out of reach. */
+  watchFlushes?(watch: FlushWatch | null): boolean;
 }

@@ -5,6 +5,7 @@
  */
 
 import type { HardwareFaults } from "../core/faults/hardware.ts";
+import type { FlushWatch } from "../core/machine/flush-watch.ts";
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { ChecksumReport } from "../core/pair/host/checksum-feed.ts";
 
@@ -45,6 +46,12 @@ export type ControlRequest =
   | ({ readonly kind: "flush-guest"; readonly id: number } & ForVm)
   /** Hosts only: the `files` of a native guest that have changed since its last flush. */
   | ({ readonly kind: "list-guest-files"; readonly id: number } & ForVm)
+  /** Hosts only: replaces the watch of a native guest's flushes (`isWatching`), or ends it. */
+  | ({
+      readonly kind: "watch-flushes";
+      readonly id: number;
+      readonly watch?: FlushWatch | undefined;
+    } & ForVm)
   | ({ readonly kind: "power-on-guest"; readonly id: number } & ForVm)
   | ({ readonly kind: "resume-machine"; readonly id: number } & ForVm)
   /** Hosts only: the guest traps at its next input (`hasCrashed`). */

@@ -4,6 +4,7 @@
  * attached harness and serves its requests. `reporter.mark` counts each rejected input.
  */
 
+import type { FlushHold, FlushWatch } from "../../../core/machine/flush-watch.ts";
 import type { OperatorCommand } from "../../../core/pair/contract/contract.ts";
 import type { ProcessFile } from "../../../ports/process-file.ts";
 import {
@@ -65,6 +66,13 @@ const command: Check<OperatorCommand> = (value) => {
 
 const vm = orAbsent(name);
 
+const flushWatch = shape<FlushWatch>({
+  marker: orAbsent(text),
+  hold: orAbsent(
+    shape<FlushHold>({ number: orAbsent(count), marked: orAbsent(count), isBefore: flag }),
+  ),
+});
+
 const request = variants<ControlRequest>({
   quiesce: { id: count },
   release: { id: count },
@@ -73,6 +81,7 @@ const request = variants<ControlRequest>({
   "pause-machine": { id: count, vm },
   "flush-guest": { id: count, vm },
   "list-guest-files": { id: count, vm },
+  "watch-flushes": { id: count, watch: orAbsent(flushWatch), vm },
   "power-on-guest": { id: count, vm },
   "resume-machine": { id: count, vm },
   "crash-machine": { id: count, vm },
@@ -144,15 +153,10 @@ function handle(
       machine?.resume();
       break;
     case "flush-guest":
-      if (machine?.flush === undefined) break;
-      machine.flush(() => answer({}));
-      return;
     case "list-guest-files":
-      if (machine?.listFiles === undefined) break;
-      machine.listFiles((files) => answer({ files }));
-      return;
+    case "watch-flushes":
     case "power-on-guest":
-      answer({ wasOff: machine?.powerOn?.() });
+      handleForGuest(asked, machine, answer);
       return;
     case "crash-machine":
       answer({ hasCrashed: machine?.crash() ?? false });
@@ -183,4 +187,21 @@ function handle(
       kind satisfies never;
   }
   answer({});
+}
+
+type GuestRequest = "flush-guest" | "list-guest-files" | "watch-flushes" | "power-on-guest";
+
+/** The requests that only a native guest can serve. For any other, the reply has no fields. */
+function handleForGuest(
+  asked: Extract<ControlRequest, { kind: GuestRequest }>,
+  machine: ReturnType<NonNullable<RunningRole["machine"]>>,
+  answer: (fields: Fields) => void,
+): void {
+  if (asked.kind === "watch-flushes")
+    answer({ isWatching: machine?.watchFlushes?.(asked.watch ?? null) });
+  else if (asked.kind === "power-on-guest") answer({ wasOff: machine?.powerOn?.() });
+  else if (asked.kind === "flush-guest" && machine?.flush) machine.flush(() => answer({}));
+  else if (asked.kind === "list-guest-files" && machine?.listFiles)
+    machine.listFiles((files) => answer({ files }));
+  else answer({});
 }

@@ -40,7 +40,10 @@ export interface RunningRole {
   machine?(
     vm?: string,
   ):
-    | Pick<MachineClient, "flip" | "crash" | "pause" | "resume" | "flush" | "listFiles" | "powerOn">
+    | Pick<
+        MachineClient,
+        "flip" | "crash" | "pause" | "resume" | "flush" | "listFiles" | "watchFlushes" | "powerOn"
+      >
     | undefined;
   readonly hardware?: HostHardware;
   /** Emits any unreported events just before the process exits. */
