@@ -43,6 +43,7 @@ export type {
   FailedReplies,
   Failover,
   FaultLatency,
+  FlushAim,
   GateName,
   GateResult,
   Gates,

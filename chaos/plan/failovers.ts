@@ -59,9 +59,11 @@ function obstacleTo(fault: PlanStep, plan: Planned): string | null {
 function roundOf(fault: PlanStep, number: number, plan: Planned): readonly PlanStep[] {
   const plusMs = forkRandom(plan.seed, `plan/failover ${number}`).below(PAUSE_MAX_MS + 1);
   const { waitBeforeMs: leadingMs = 0, ...again } = fault;
+  // The others stay random, since they find what is never flushed.
+  const aim = number % 2 === 0 && { isAimed: true as const };
   const steps: PlanStep[] = [
     ...movesBack(fault, plan.topology),
-    { ...again, atMs: null, when: { after: "recovered", plusMs } },
+    { ...again, ...aim, atMs: null, when: { after: "recovered", plusMs } },
   ];
   const waitBeforeMs = (plan.waitAfterMs ?? 0) + leadingMs;
   return steps.map((step, index) =>

@@ -152,6 +152,8 @@ const planFaultTiming = {
   forMs: v.nullable(countSchema),
   /** Offset of the fault into an in-flight write. Null: the fault does not wait for a write. */
   intoWriteUs: v.nullable(countSchema),
+  /** In a series: the fault follows a flush of the guest, where a host can hold one. */
+  isAimed: v.optional(v.literal(true)),
 };
 
 type WithSpan<Fields, Span extends v.GenericSchema> = {

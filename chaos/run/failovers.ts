@@ -1,5 +1,6 @@
 /** Counts the writes that each fault of a series interrupted. No check depends on these figures. */
 import { interruptedWrites } from "../../harness/check/durability/interrupted.ts";
+import { aimOf } from "../../harness/check/native/aimed-crash.ts";
 import { allOperationsOf, isKeyValue } from "../../harness/check/shared/operations.ts";
 import { countsOf } from "../../harness/check/shared/stats.ts";
 import { isFaultStep } from "../plan/steps.ts";
@@ -15,11 +16,13 @@ export function withInterruptions(judged: Judged, { plan, lines, events }: Evide
   const faults = plan.steps.filter(isFaultStep);
   const each = interruptedWrites(operations, events)
     .filter(({ fault }) => fault.fault === faults[0]?.fault)
-    .map(({ fault, writes }) => ({
+    .map(({ fault, writes }) => ({ fault, writes, aim: aimOf(fault, events) }))
+    .map(({ fault, writes, aim }) => ({
       fault: fault.fault,
       target: fault.target,
       atMs: fault.at / 1_000,
       writes: Object.fromEntries(countsOf(writes.map(({ fate }) => fate))),
+      ...(aim && { aim }),
     }));
   const own = operations.length < all.length ? { hasOwnOperations: true as const } : {};
   return { ...judged, failovers: { planned: faults.length, each, ...own } };

@@ -36,6 +36,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     probeTimeoutMs: workload.probeTimeoutMs,
     slowDown: () => workload.slowDown?.(),
     crowd: (isOn) => workload.crowd?.(isOn),
+    lone: (command) => workload.lone?.(command),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
     stop: async () => workload.stop?.(),
     drain: (deadline) => wait(async () => workload.drain?.(deadline)),

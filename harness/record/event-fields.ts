@@ -9,6 +9,7 @@
  * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
 
+import type { AimEvents } from "./aim-events.ts";
 import type { DivergenceSample } from "./divergence.ts";
 import type { BootPlan, MemberChange } from "./members.ts";
 import type { CallPeriod, OwnCalls } from "./own-calls.ts";
@@ -18,6 +19,7 @@ export interface EventFields
   extends HarnessEvents,
     ProcessEvents,
     HostEvents,
+    AimEvents,
     DrEvents,
     QuorumEvents,
     SwitchEvents {}

@@ -166,6 +166,20 @@ export interface Failover {
   readonly atMs: number;
   /** The writes that it interrupted, by what became of them, such as `absent` or `half-done`. */
   readonly writes: Readonly<Record<string, number>>;
+  /** Absent if it came at a random instant. */
+  readonly aim?: FlushAim;
+}
+
+/** The flush of the guest after which an aimed fault came. */
+export interface FlushAim {
+  /** From 1. */
+  readonly flush: number;
+  /** How many one write takes, with its background work. */
+  readonly flushes: number;
+  /** One write was in flight. Otherwise the count began at a random instant under load. */
+  readonly isAlone: boolean;
+  /** The files that the flush wrote to. Empty if they are not known. */
+  readonly files: readonly string[];
 }
 
 /** The figures over time are absent where none were measured: servers, Level 1, older records. */

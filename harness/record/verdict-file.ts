@@ -140,7 +140,20 @@ export const verdictSchema = v.looseObject({
     v.object({
       planned: number,
       each: v.array(
-        v.object({ fault: text, target: text, atMs: number, writes: v.record(text, number) }),
+        v.object({
+          fault: text,
+          target: text,
+          atMs: number,
+          writes: v.record(text, number),
+          aim: v.exactOptional(
+            v.object({
+              flush: number,
+              flushes: number,
+              isAlone: v.boolean(),
+              files: v.array(text),
+            }),
+          ),
+        }),
       ),
       hasOwnOperations: v.exactOptional(v.literal(true)),
     }),

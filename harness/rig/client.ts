@@ -110,6 +110,21 @@ export interface ProbeStatus {
   readonly backlogUs: Micros;
   /** Absent if the probe does not write. */
   readonly crowd?: CrowdState | undefined;
+  /** Present while the probe is paused, and no write is in flight. */
+  readonly lone?: LoneStatus | undefined;
+}
+
+/** Pauses the probe, sends one write in the pause, or ends it (harness/workload/probe/lone-writer.ts). */
+export const LONE_COMMANDS = ["pause", "write", "resume"] as const;
+export type LoneCommand = (typeof LONE_COMMANDS)[number];
+
+export interface LoneStatus {
+  /** When the probe's own writes had ended. */
+  readonly pausedAt: Micros;
+  /** What the next write will store. */
+  readonly nextValue: string;
+  /** The latest write of this pause. */
+  readonly last?: { readonly endedAt: Micros; readonly isServed: boolean } | undefined;
 }
 
 /** Of the clients that write just before a fault (harness/workload/probe/crowd.ts). */
@@ -132,6 +147,8 @@ export interface Workload {
   slowDown?(): void;
   /** Starts the crowd, which announces a further fault, or stops it. */
   crowd?(isOn: boolean): void;
+  /** Present where a fault can be aimed at a flush. */
+  lone?(command: LoneCommand): void;
   /** The commonest errors so far, as text for the user. Empty if there are none. */
   commonestErrors?(): Promise<string>;
   /** Present where the clients run in this process, against external servers. */

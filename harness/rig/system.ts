@@ -5,6 +5,7 @@
  * the rig that faults use. A machine is one host's instance of the VM.
  */
 
+import type { FlushWatch } from "../../node/core/machine/flush-watch.ts";
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
 import type { Checker } from "../check/checker.ts";
 import type { LogLine } from "../check/logs/announced-retry.ts";
@@ -36,6 +37,8 @@ export interface System {
   powerOnGuest?(host: string): Promise<boolean>;
   /** Present for a native program or compose guest on real hosts, unless it runs in a VM. */
   readonly guestCache?: GuestCache;
+  /** Replaces the watch of a native guest's flushes, or with null ends it. False if it cannot. */
+  readonly watchFlushes?: (host: string, watch: FlushWatch | null) => Promise<boolean>;
   /** A host's internal state, which `replay --until` prints. */
   inspect?(host: string): HostDetails;
   /** Present in a system that places VMs on hosts with spare memory. */

@@ -4,8 +4,8 @@
  * harness/vm/real/workload-process.ts starts it.
  *
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
- * `slow-down`, `crowd on`, `crowd off`, `drain <deadline>` or `finish <deadline>` (run clock,
- * microseconds). EOF means that the harness is gone.
+ * `slow-down`, `crowd on`, `crowd off`, `lone <command>`, `drain <deadline>` or
+ * `finish <deadline>` (run clock, microseconds). EOF means that the harness is gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -30,6 +30,7 @@ import { readSecrets } from "../../node/native/secrets.ts";
 import { isFields } from "../record/parse.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
+import { LONE_COMMANDS } from "../rig/client.ts";
 import { HarnessError } from "../support/errors.ts";
 import { addSecretPattern, hideSecrets } from "../support/secrets.ts";
 import { VALUE_BYTES } from "./builtin/generator.ts";
@@ -216,6 +217,8 @@ async function main(): Promise<void> {
     .on("line", (line) => {
       if (line === "slow-down") return workload?.slowDown();
       if (line === "crowd on" || line === "crowd off") return workload?.crowd(line === "crowd on");
+      const lone = LONE_COMMANDS.find((command) => line === `lone ${command}`);
+      if (lone !== undefined) return workload?.lone(lone);
       const [word = "", argument = ""] = line.trim().split(/\s+/);
       const deadline = Number(argument);
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");

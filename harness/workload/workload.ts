@@ -7,8 +7,9 @@
  * - A space is a group of places whose clients share keys.
  * - A seat is where one client connects, together with the recorder of its operations.
  */
+
 import type { KeyRead, Micros } from "../record/types.ts";
-import type { ProbeStatus } from "../rig/client.ts";
+import type { LoneCommand, ProbeStatus } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -187,6 +188,11 @@ export class RunningLoad implements Workload {
 
   crowd(isOn: boolean): void {
     for (const { probe } of this.#probing) probe.crowd(isOn);
+  }
+
+  lone(command: LoneCommand): void {
+    const count = command === "write" ? 1 : this.#probing.length;
+    for (const { probe } of this.#probing.slice(0, count)) probe.lone(command);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The HTML report's section on a series: each failover's downtime and interrupted writes. */
 import * as Plot from "@observablehq/plot";
 import type { Fate } from "../../harness/check/durability/fates.ts";
+import { describeAim } from "../../harness/check/native/aimed-crash.ts";
 import { downtimeOf, FATES, type FailoverView, fatesText } from "../model/failovers.ts";
 import { counted, formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { chart } from "./chart.ts";
@@ -17,6 +18,8 @@ const COLOURS: Readonly<Record<Fate, string>> = {
   cut: "var(--teal)",
   unread: "var(--amber)",
 };
+
+const COLOUR_OF = { random: "var(--blue)", aimed: "var(--amber)" } as const;
 
 /** Half the width of a bar, in failovers. */
 const HALF_BAR = 0.42;
@@ -68,16 +71,27 @@ function byFailover(count: number, width: number, marks: Plot.Markish): Plot.Plo
 function downtimes(views: readonly FailoverView[]): Html {
   const longest = Math.max(1, ...views.map((view) => downtimeOf(view) ?? 0));
   const bars = views.map((view) => {
-    const { number } = view;
+    const { number, aim } = view;
     const ms = downtimeOf(view);
     const title = `failover ${number}: ${ms === null ? "no measured downtime" : formatMs(ms)}`;
-    return { number, ms: ms ?? longest, fill: ms === null ? "var(--red)" : "var(--blue)", title };
+    const fill = ms === null ? "var(--red)" : COLOUR_OF[aim === undefined ? "random" : "aimed"];
+    return {
+      number,
+      ms: ms ?? longest,
+      fill,
+      title: aim ? `${title}, aimed ${describeAim(aim)}` : title,
+    };
   });
   const drawing = chart("Downtime of each failover", (width) =>
     byFailover(views.length, width, Plot.rectY(bars, { ...BAR, y: "ms", fill: "fill" })),
   );
   const isEndless = views.some((view) => downtimeOf(view) === null);
-  const key = isEndless && legend([{ label: "no measured downtime", colour: "var(--red)" }]);
+  const kinds = Object.entries(COLOUR_OF).map(([label, colour]) => ({ label, colour }));
+  const entries = [
+    ...(views.some(({ aim }) => aim) ? kinds : []),
+    ...(isEndless ? [{ label: "no measured downtime", colour: "var(--red)" }] : []),
+  ];
+  const key = entries.length > 0 && legend(entries);
   return html`<h3>Downtime of each failover (ms)</h3>${key}${drawing}`;
 }
 
@@ -102,10 +116,18 @@ function list(views: readonly FailoverView[]): Html {
   const rows = views.map((view) => [
     view.number,
     `${view.fault} of ${view.target}`,
+    view.aim === undefined ? "random" : `aimed ${describeAim(view.aim)}`,
     formatMs(downtimeOf(view)),
     formatRedundancy(view.recovery && (view.recovery.redundantMs ?? Infinity)),
     fatesText([view]) || "none",
   ]);
-  const head = ["Failover", "Fault", "Downtime", "Redundant after", "Interrupted writes"];
+  const head = [
+    "Failover",
+    "Fault",
+    "Instant",
+    "Downtime",
+    "Redundant after",
+    "Interrupted writes",
+  ];
   return folded("Each failover", table(head, rows));
 }

@@ -19,7 +19,7 @@ import { type Content, type Html, html } from "./template.ts";
 const QUORUM_UP = { text: "up", colour: "var(--grey)" };
 const QUORUM_DOWN = { text: "down", colour: stateView("dead").colour };
 const RUNS_VM = { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" };
-const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
+const AUDIT = { label: "paused by the harness", colour: "var(--line)" };
 
 const FAULT_COLOUR = "var(--red)";
 const LEADER = { label: "leader change", colour: "var(--purple)" };

@@ -65,6 +65,7 @@ export function failoverFacts(runs: Runs): readonly Fact[] {
   );
   return [
     { label: "failovers", value: count, detail: spreadOf(views) },
+    ...(views.length > 1 ? [aimedIn(runs)] : []),
     interruptedIn(views),
     ...(hasPassed ? [worthOf(views, runs)] : []),
   ];
@@ -117,6 +118,21 @@ function spreadOf(views: readonly FailoverView[]): string {
   ].join("; ");
 }
 
+/** The aims at a lone write say which of its flushes were hit. The latest has the best count. */
+function aimedIn(runs: Runs): Fact {
+  const label = "aimed";
+  const aims = runs.flatMap(
+    ({ failovers }) => failovers?.each.flatMap(({ aim }) => aim ?? []) ?? [],
+  );
+  const flushes = aims.at(-1)?.flushes;
+  if (flushes === undefined) return { label, value: "none", detail: "all came at random instants" };
+  const hit = new Set(
+    aims.flatMap(({ flush, isAlone }) => (isAlone && flush <= flushes ? flush : [])),
+  );
+  const detail = `they hit ${whole(hit.size)} of a write's ${whole(flushes)} ${flushes === 1 ? "flush" : "flushes"}`;
+  return { label, value: counted(aims.length, "failover"), detail };
+}
+
 function interruptedIn(views: readonly Failover[]): Fact {
   const fates = FATES.map(({ fate }) => fate);
   const total = writesIn(views, fates);
@@ -129,11 +145,18 @@ function interruptedIn(views: readonly Failover[]): Fact {
 function worthOf(views: readonly Failover[], runs: Runs): Fact {
   const label = "worth";
   const checked = FATES.flatMap(({ fate, isChecked }) => (isChecked ? fate : []));
-  const trials = views.filter((view) => writesIn([view], checked) > 0).length;
+  // An aimed failover is no independent trial. It can only add to what the random ones find.
+  const random = views.filter(({ aim }) => aim === undefined);
+  const failover = random.length < views.length ? "random failover" : "failover";
+  const trials = random.filter((view) => writesIn([view], checked) > 0).length;
   const isJudged = (check: string): boolean =>
     runs.every(({ checks }) => checks.some(({ name }) => name === check));
   if (trials === 0 || !isJudged("durability")) {
-    const value = "no interrupted write was checked, so the pass proves nothing about such writes";
+    const write =
+      random.length < views.length
+        ? "write that a random failover interrupted"
+        : "interrupted write";
+    const value = `no ${write} was checked, so the pass proves nothing about such writes`;
     return { label, value, tone: "unknown" };
   }
   // Rounding up keeps the claim true.
@@ -143,10 +166,10 @@ function worthOf(views: readonly Failover[], runs: Runs): Fact {
   );
   const hasOwnOperations = runs.some(({ failovers }) => failovers?.hasOwnOperations);
   const detail = [
-    `${100 * CONFIDENCE} % confidence, from ${counted(trials, "failover")} whose interrupted writes were checked`,
+    `${100 * CONFIDENCE} % confidence, from ${counted(trials, failover)} whose interrupted writes were checked`,
     ...(skipsAtomicity ? ["half-done writes were not checked"] : []),
     ...(hasOwnOperations ? ["those are the probe's, and not the workload's operations"] : []),
   ].join("; ");
-  const value = `a bug that shows in under ${percent} % of failovers could have been missed`;
+  const value = `a bug that shows in under ${percent} % of ${failover}s could have been missed`;
   return { label, value, detail };
 }

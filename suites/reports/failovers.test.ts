@@ -24,6 +24,7 @@ await t.test("a pass is worth its failovers, and not its writes", async (t) => {
   t.equal(
     failoverText([seriesOf(twenty({ absent: 5, whole: 3 }))]),
     "failovers 20 (downtime 100 ms to 2,000 ms, median 1,000 ms, p95 1,900 ms); " +
+      "aimed none (all came at random instants); " +
       "interrupted 160 writes in 20 failovers (60 stored without a reply, 100 not stored); " +
       "worth a bug that shows in under 14 % of failovers could have been missed " +
       "(95 % confidence, from 20 failovers whose interrupted writes were checked)",
@@ -46,6 +47,61 @@ await t.test("a bug as common as the figure is missed in 5 % of series", async (
   const series = Array.from({ length: 10_000 }, () => Array.from({ length: 20 }, shows));
   const missed = series.filter((failovers) => !failovers.includes(true)).length;
   t.ok(missed > 420 && missed < 580, `${missed} of 10,000`);
+});
+
+/** Every second failover is aimed, at each of a write's flushes in turn. */
+function mixOf(count: number, flushes: number): VerdictDocument {
+  const series = seriesOf(Array.from({ length: count }, () => ({ absent: 1 })));
+  const each = (series.failovers?.each ?? []).map((failover, index) => {
+    const nth = (index - 1) / 2;
+    const aim = { flush: (nth % flushes) + 1, flushes, isAlone: nth < flushes, files: ["<a>"] };
+    return index % 2 === 0 ? failover : { ...failover, aim };
+  });
+  return { ...series, failovers: { planned: count, each } };
+}
+
+await t.test("a mix says what was aimed, and is worth its random failovers", async (t) => {
+  const text = failoverText([mixOf(10, 14)]);
+  t.match(text, "aimed 5 failovers (they hit 5 of a write's 14 flushes)");
+  t.match(
+    text,
+    "under 45.1 % of random failovers could have been missed (95 % confidence, from 5 random",
+  );
+  t.match(failoverText([mixOf(10, 2)]), "they hit 2 of a write's 2 flushes");
+  t.notMatch(failoverText([seriesOf([{ absent: 1 }])]), "aimed", "one failover reads as it did");
+});
+
+await t.test("the figure of a mix holds for simulated bugs of that frequency", async (t) => {
+  const random = forkRandom(1, "bugs");
+  const SERIES = 20_000;
+  /** @param flush after which an aimed crash shows the bug; 0 if none does */
+  const missedShare = ({ failovers }: VerdictDocument, share: number, flush: number): number => {
+    const shows = ({ aim }: Failover): boolean =>
+      aim === undefined ? random.below(1e6) < 1e6 * share : aim.isAlone && aim.flush === flush;
+    const found = Array.from({ length: SERIES }, () => failovers?.each.some(shows));
+    return found.filter((isFound) => !isFound).length / SERIES;
+  };
+  for (const count of [2, 5, 10, 20, 60]) {
+    const mix = mixOf(count, 14);
+    const share = Number(/under ([\d.]+) %/.exec(failoverText([mix]))?.[1]) / 100;
+    for (const flush of [0, 1, 14]) {
+      const missed = missedShare(mix, share, flush);
+      t.ok(missed < 0.06, `${count} failovers, flush ${flush}: ${missed} missed`);
+    }
+    t.ok(missedShare(mix, share, 0) > 0.04, "it claims no less than it can");
+    t.ok(
+      missedShare(mix, findableShare(count), 0) > 0.12,
+      "counting the aimed ones would be false",
+    );
+  }
+});
+
+await t.test("the page marks the aimed failovers", async (t) => {
+  const report = { verdict: mixOf(2, 2), record: "" };
+  const page = html`${runPage(report, { hasCharts: false, eventsMax: 0 })}`.markup;
+  t.match(page, "<title>failover 1: 100 ms</title>");
+  t.match(page, /<title>failover 2: 200 ms, aimed after the write.*s flush 1 of 2, to &/);
+  t.notMatch(page, "<a>");
 });
 
 await t.test("the page draws each failover, and what became of its writes", async (t) => {

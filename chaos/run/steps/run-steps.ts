@@ -21,6 +21,7 @@ import { markRandomRun } from "../../faults/overlaps.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isFaultStep, isRequired, nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import { Aimer } from "./aim/aim.ts";
 import { settleGuest } from "./guest-up.ts";
 import type { Injection, Injections } from "./injections.ts";
 import { downSiteOf } from "./operate.ts";
@@ -69,6 +70,7 @@ class Timeline {
   readonly #onProgress: TimelineRun["onProgress"];
   /** Null unless the plan is a series of failovers. */
   readonly #series: SeriesRun | null;
+  readonly #aimer: Aimer | null;
   /** Guards the last good copy in a random plan. No guarantee would hold after its loss. */
   readonly #mirror: MirrorStates | undefined;
   /** Disk snapshots by the number of the step they precede; 0 is the baseline. */
@@ -80,6 +82,7 @@ class Timeline {
     this.#injections = injections;
     this.#onProgress = onProgress;
     this.#series = plan.failovers === undefined ? null : { rig, plan, injections, workload };
+    this.#aimer = this.#series && new Aimer(this.#series);
     this.#mirror = plan.swarm ? systemOf(plan.topology).vms?.states?.mirror : undefined;
     if (plan.swarm) markRandomRun(rig);
   }
@@ -99,7 +102,8 @@ class Timeline {
       }
       if (isReached && this.#rig.real !== undefined)
         await this.#prepareGuest(step, index, workload);
-      if (isReached && this.#series !== null && isFaultStep(step))
+      const isAimed = isReached && (await this.#aimer?.hold(step, number)) === true;
+      if (isReached && !isAimed && this.#series !== null && isFaultStep(step))
         isReached = await awaitInstant(this.#series, number);
       if (!isReached) {
         const after = step.when?.after ?? null;
@@ -111,7 +115,7 @@ class Timeline {
         this.#rig.report("not-reached", exited === undefined ? missed : { ...missed, exited });
         return;
       }
-      if (isFaultStep(step) && step.intoWriteUs !== null) {
+      if (!isAimed && isFaultStep(step) && step.intoWriteUs !== null) {
         await this.#intoWrite(step.intoWriteUs, workload);
       }
       if (index === 0 && !this.#rig.isRedundant()) return this.#series?.workload.crowd?.(false);
@@ -224,11 +228,13 @@ class Timeline {
       const options = { number, images, seed: this.#plan.seed, plannedAt };
       taken = await this.#injections.inject(this.#withTargets(step), options);
     } catch (error: unknown) {
+      this.#aimer?.finish();
       const hasNoTarget = error instanceof HarnessError && error.code === "BAD_SCENARIO";
       const why = messageOf(error).replace(`${nameOfStep(step)}: `, "");
       if (hasNoTarget && this.#skip(step, number, why)) return;
       throw error;
     }
+    this.#aimer?.finish(taken.at);
     const vm = step.vm === undefined ? "" : `${step.vm} on `;
     const line = `${nameOfStep(step)} of ${vm}${taken.target}`;
     if (this.#series === null || !isFaultStep(step)) return this.#onProgress(line);

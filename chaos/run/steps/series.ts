@@ -100,6 +100,6 @@ async function setCrowd(run: SeriesRun, wanted: Exclude<CrowdState, "changing">)
   await injections.waitFor(isReached, deadlineOf(run));
 }
 
-function deadlineOf({ rig, plan }: SeriesRun): Micros {
+export function deadlineOf({ rig, plan }: SeriesRun): Micros {
   return rig.now() + patienceUs(withObservedDeadline(plan, rig));
 }

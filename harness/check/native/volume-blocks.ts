@@ -1,4 +1,4 @@
-/** Asks debugfs which of a compose guest's volumes own the blocks that reached the mirror. */
+/** Asks debugfs which of a guest's volumes and files own the blocks that reached the mirror. */
 import { execa } from "execa";
 import { eventsNamed, type FieldsOf } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
@@ -42,6 +42,7 @@ export async function blocksOfVolumes(
   volumes: readonly GuestVolume[],
   events: readonly RunEvent[],
 ): Promise<readonly FieldsOf<"guest-volume">[]> {
+  if (volumes.length === 0) return [];
   const written = eventsNamed(events, "guest-io").flatMap(({ blocks = [] }) => blocks);
   const inodes = await lookUp(image, "icheck", written);
   const paths = await lookUp(image, "ncheck", [...inodes.values()].map(Number));
@@ -55,4 +56,58 @@ export async function blocksOfVolumes(
     if (isUsed) found.push({ ...volume, blocks: [...inodes.keys()].filter(isInside) });
   }
   return found;
+}
+
+/**
+ * Names the files of the flushes that faults were aimed at. A file that was created after the flush
+ * has its blocks from a deleted one, and is left out.
+ */
+export async function filesOfAims(
+  image: Image,
+  volumes: readonly GuestVolume[],
+  events: readonly RunEvent[],
+): Promise<readonly FieldsOf<"aimed-files">[]> {
+  const aims = eventsNamed(events, "aimed");
+  if (aims.length === 0) return [];
+  const inodes = await lookUp(
+    image,
+    "icheck",
+    aims.flatMap(({ blocks = [] }) => blocks),
+  );
+  const paths = await lookUp(image, "ncheck", [...inodes.values()].map(Number));
+  const births = await birthsOf(image, [...paths.keys()]);
+  return aims.flatMap(({ atInjectUs = 0, blocks = [], wallMs = 0 }) => {
+    const owners = new Set(blocks.map((block) => Number(inodes.get(block))));
+    const files = [...owners]
+      .filter((inode) => (births.get(inode) ?? Number.POSITIVE_INFINITY) <= wallMs)
+      .map((inode) => nameOfFile(paths.get(inode) ?? "", volumes));
+    return files.length === 0 ? [] : { atInjectUs, files };
+  });
+}
+
+/** When each regular file was created, by inode. Unit: milliseconds since 1970. */
+async function birthsOf(
+  image: Image,
+  inodes: readonly number[],
+): Promise<ReadonlyMap<number, number>> {
+  const text = await ask(
+    image,
+    inodes.map((inode) => `stat <${inode}>`),
+  );
+  const births = new Map<number, number>();
+  for (const part of text.split(/^(?=Inode: )/m)) {
+    const [, inode] = /^Inode: (\d+) +Type: regular/.exec(part) ?? [];
+    const [, seconds, extra] = /^crtime: (0x\w+):(\w+)/m.exec(part) ?? [];
+    // The two lowest bits extend the seconds, and the others are nanoseconds.
+    const ms = 1_000 * Number(seconds) + Math.floor(Number(`0x${extra}`) / 4e6);
+    if (inode !== undefined) births.set(Number(inode), ms);
+  }
+  return births;
+}
+
+function nameOfFile(path: string, volumes: readonly GuestVolume[]): string {
+  const volume = volumes.find((one) => path.startsWith(`${one.path}/`));
+  if (volume === undefined) return path.replace(/^\/+data\//, "");
+  const place = volume.isLayer === true ? "container" : "volume";
+  return `${path.slice(volume.path.length + 1)} in the ${place} ${volume.name}`;
 }

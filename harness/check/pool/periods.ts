@@ -5,6 +5,7 @@
  */
 import { linesOfVm } from "../../record/by-vm.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
+import { outside, pausesIn } from "../recovery/pauses.ts";
 import {
   type Disruption,
   type FaultInstant,
@@ -42,7 +43,7 @@ export interface PoolPeriod extends Span {
   readonly excuse: string | null;
   /** A host had failed, or the VM booted. */
   readonly hasFailure: boolean;
-  /** The spans without an acknowledged write, which together fill the period. */
+  /** The spans without an acknowledged write, which fill the period with the harness's pauses. */
   readonly gaps: readonly Span[];
 }
 
@@ -61,6 +62,7 @@ export function poolPeriods(
   const changes = [...new Set(faults.flatMap(({ at, until }) => [at, until]))]
     .filter((at) => at < end)
     .sort((left, right) => left - right);
+  const pauses = pausesIn(events);
   return vms.flatMap((vm) => {
     const acks = operationsOf([...linesOfVm(lines, vm)])
       .flatMap(({ f, role, end }) =>
@@ -82,7 +84,9 @@ export function poolPeriods(
         to,
         excuse: excuseOf(active, spareHosts),
         hasFailure: active.length > 0 || during.length > 0,
-        gaps: marks.map((at, mark) => ({ from: marks[mark - 1] ?? from, to: at })),
+        gaps: marks.flatMap((at, mark) =>
+          outside({ from: marks[mark - 1] ?? from, to: at }, pauses),
+        ),
       };
     });
   });

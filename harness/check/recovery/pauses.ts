@@ -1,7 +1,8 @@
 /**
  * Takes the harness's own pauses out of the downtime measurement. `audit()` holds the clients'
  * input while it compares the disks, so the probe shows nothing about the service in that time.
- * A write-back between two faults holds up the guest's own flushes.
+ * A write-back between two faults holds up the guest's own flushes. An aimed fault pauses the
+ * probe or holds a flush, so its downtime counts from the fault itself.
  */
 import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";
@@ -14,8 +15,12 @@ export interface Pause extends Gap {
 
 export function pausesIn(events: readonly RunEvent[]): readonly Gap[] {
   const isPause = (event: RunEvent): boolean =>
-    event.what === "audit-pause" || (event.what === "written-back" && "fromAtUs" in event);
-  return events.filter(isPause).map((event) => ({ from: Number(event["fromAtUs"]), to: event.at }));
+    event.what === "audit-pause" ||
+    event.what === "aim-pause" ||
+    (event.what === "written-back" && "fromAtUs" in event);
+  return events
+    .filter(isPause)
+    .map((event) => ({ from: Number(event["fromAtUs"]), to: Number(event["toAtUs"] ?? event.at) }));
 }
 
 /**

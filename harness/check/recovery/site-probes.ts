@@ -1,6 +1,7 @@
 /** Sorts the probe's operations by site, and finds the gaps and waits that follow each fault. */
 import { eventsNamed } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
+import { faultsOf } from "../shared/events.ts";
 import { type Operation, phaseStart } from "../shared/operations.ts";
 import type { Boot } from "./boots.ts";
 import {
@@ -47,7 +48,11 @@ export function probesOf(
   const sites = [...new Set(probing.map(({ site }) => site))];
   sites.sort((left, right) => ((left ?? "") < (right ?? "") ? -1 : 1));
   const record = { baseline: baselineOf(lines), givenUp: givenUpAt(lines) };
-  const changes = eventsNamed(events, "fault").map(({ at }) => at);
+  // The pause of an aimed fault ends with the injecting call, whose confirmation may come late.
+  const changes = [
+    ...eventsNamed(events, "fault").map(({ at }) => at),
+    ...faultsOf(events).map(({ at }) => at),
+  ].sort((left, right) => left - right);
   return (sites.length === 0 ? [null] : sites).map((site) => {
     const all = probing.filter((operation) => operation.site === site);
     const acks = all

@@ -11,7 +11,11 @@ import { blankDisk, openFileDisk } from "../../bed/local/file-disk.ts";
 import { mounterHere, withSystemFolders } from "../../bed/process/mount-tools.ts";
 import { fsckCopy } from "../../check/native/e2fsck.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
-import { blocksOfVolumes, type GuestVolume } from "../../check/native/volume-blocks.ts";
+import {
+  blocksOfVolumes,
+  filesOfAims,
+  type GuestVolume,
+} from "../../check/native/volume-blocks.ts";
 import { isNative, programOf } from "../../guests/guest.ts";
 import { acceleratorOfImage, acceleratorSettingIn } from "../../guests/image/accelerator.ts";
 import { requireCheckpointTools } from "../../guests/image/checkpoints.ts";
@@ -105,10 +109,13 @@ export async function startWithGuest<Whole extends Rig>(
     throw error;
   }
   // A VM image's file systems belong to its own operating system, so they get no fsck.
-  if (isImage) return withPowerOn(started);
+  if (isImage) return withFlushWatch(withPowerOn(started), started.nodes);
   const guestCache = guestCacheOf(rig, started.nodes, guest.volumes ?? []);
   return withFsck(
-    { ...started, rig: isCheckpointed(spec) ? rig : { ...rig, guestCache } },
+    {
+      ...started,
+      rig: isCheckpointed(spec) ? rig : withFlushWatch({ ...rig, guestCache }, started.nodes),
+    },
     withSystemFolders(env["PATH"]),
     mount === "fuse2fs",
     guest.volumes,
@@ -127,6 +134,17 @@ function withPowerOn<Whole extends Rig>({ rig, nodes }: Started<Whole>): Whole {
   };
 }
 
+const WATCH_WITHIN_MS = 10_000;
+
+function withFlushWatch<Whole extends Rig>(rig: Whole, nodes: Nodes): Whole {
+  const watchFlushes: Rig["watchFlushes"] = (host, watch) =>
+    nodes.ask(host, { kind: "watch-flushes", watch: watch ?? undefined }, WATCH_WITHIN_MS).then(
+      (reply) => reply["isWatching"] === true,
+      () => false,
+    );
+  return { ...rig, watchFlushes };
+}
+
 function isolated<Whole extends Rig>({ rig, nodes }: Started<Whole>, options: RealOptions): Whole {
   const layered = withLayers(rig, nodes);
   return options.isKept === true ? withCleanStop(layered, nodes, options) : layered;
@@ -139,16 +157,18 @@ function withFsck<Whole extends Rig>(
   volumes: readonly GuestVolume[] = [],
 ): Whole {
   const { configDir: folder = nodes.bed.real.privateDir } = nodes.bed.platform;
-  let areVolumesDue = volumes.length > 0;
+  let areBlocksDue = true;
   const check = async (host: string): Promise<FieldsOf<"fsck">> => {
     const scratch = join(folder, `fsck-${host}.img`);
     const file = nodes.files.disks.get(host) ?? "";
     const onClean = async (): Promise<void> => {
-      if (!areVolumesDue) return;
-      areVolumesDue = false;
+      if (!areBlocksDue) return;
+      areBlocksDue = false;
       // They only explain a verdict, so a failure to read them must not change it.
       const found = await blocksOfVolumes({ scratch, path }, volumes, rig.events()).catch(() => []);
       for (const volume of found) rig.report("guest-volume", volume);
+      const aims = await filesOfAims({ scratch, path }, volumes, rig.events()).catch(() => []);
+      for (const files of aims) rig.report("aimed-files", files);
     };
     // A blank disk has no file before its host starts on it.
     const disk = existsSync(file) ? openFileDisk(host, file) : blankDisk(host);

@@ -44,6 +44,13 @@ const probeStatus = v.object({
   rateLimited: v.number(),
   timedOut: v.number(),
   crowd: v.optional(v.picklist(["off", "changing", "full"])),
+  lone: v.optional(
+    v.object({
+      pausedAt: v.number(),
+      nextValue: v.string(),
+      last: v.optional(v.object({ endedAt: v.number(), isServed: v.boolean() })),
+    }),
+  ),
 });
 const LineSchema = v.union([
   v.object({ ready: v.literal(true), probeTimeoutMs: v.optional(v.number()) }),
@@ -120,6 +127,9 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     },
     crowd(isOn) {
       child.stdin.write(`crowd ${isOn ? "on" : "off"}\n`);
+    },
+    lone(command) {
+      child.stdin.write(`lone ${command}\n`);
     },
     async stop() {
       child.kill();

@@ -6,7 +6,7 @@
 
 import { isRateLimited } from "../../check/clients/rate-limit.ts";
 import { type Micros, NOT_SENT } from "../../record/types.ts";
-import type { Burst, ProbeStatus } from "../../rig/client.ts";
+import type { Burst, LoneCommand, ProbeStatus } from "../../rig/client.ts";
 import type { Clock, SystemSession } from "../../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "../aged-queue.ts";
 import type { Ending } from "../contract.ts";
@@ -16,6 +16,7 @@ import { type Loop, type Seat, startTimetable } from "../pacing/loops.ts";
 import type { Backlog } from "./backlog.ts";
 import { BurstPacer } from "./burst.ts";
 import { Crowd } from "./crowd.ts";
+import { LoneWriter } from "./lone-writer.ts";
 import { OpenWrites } from "./open-writes.ts";
 import { SteadinessMeter, windowSize } from "./steadiness.ts";
 
@@ -29,6 +30,7 @@ export interface Probe extends Loop {
   phase(name: "calm" | "fault"): void;
   /** Starts or stops the clients that write beside the timetable (crowd.ts). */
   crowd(isOn: boolean): void;
+  lone(command: LoneCommand): void;
   /** Starts a new timetable. */
   setPeriod(periodUs: number): void;
 }
@@ -79,7 +81,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const { periodUs, backlog, late, ended, crowdTimeoutUs } = options;
   const meter = new SteadinessMeter(periodUs);
   const open = options.openMax === undefined ? null : new OpenWrites(clock, options.openMax);
-  const { live, hasOpened, send, close } = openSender(options, open);
+  const { live, hasOpened, send, close, lone } = openSender(clock, options, open);
   let replies = 0;
   const causes = { rateLimited: 0, timedOut: 0 };
   const burst = new BurstPacer(clock, options.burst);
@@ -88,7 +90,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     ? new Crowd(clock, crowdTimeoutUs, (end) => send("load", end))
     : null;
   const issue = (): void => {
-    if (!hasOpened() || open?.skipsSlot() === true) return;
+    if (!hasOpened() || lone.isPaused || open?.skipsSlot() === true) return;
     const sentAt = clock.now();
     const isAdmitted = backlog?.admit(sentAt, meter.periodUs) ?? true;
     const measure = meter.sent(sentAt);
@@ -114,11 +116,16 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       ...causes,
       backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
       ...(crowd && { crowd: crowd.state() }),
+      ...(lone.isPaused && { lone: lone.status() }),
     }),
     phase: (name) => (name === "calm" ? meter.beginBaseline() : meter.endBaseline()),
     crowd(isOn) {
       if (isOn) meter.expectOutage();
       crowd?.[isOn ? "start" : "stop"]();
+    },
+    lone(command) {
+      if (command === "pause") meter.expectOutage();
+      lone.take(command);
     },
     setPeriod(newPeriodUs) {
       stopTimetable();
@@ -144,36 +151,52 @@ function unlessBehind(
   return isBehind ? { ...status, isSteady: false } : status;
 }
 
+type Purpose = "probe" | "load" | "held back";
+
 interface Sender extends Pick<Probe, "live" | "close"> {
   readonly hasOpened: () => boolean;
+  readonly lone: LoneWriter;
   /** Sends the next operation. */
-  readonly send: (as: "probe" | "load" | "held back", ended: (ending: Ending) => void) => void;
+  readonly send: (as: Purpose, ended: (ending: Ending) => void) => void;
 }
 
-function openSender({ seat, connections, choose }: ProbeOptions, open: OpenWrites | null): Sender {
+function openSender(clock: Clock, options: ProbeOptions, open: OpenWrites | null): Sender {
+  const { seat, connections } = options;
   const live = createAgedQueue<string>();
   const slots = createSlotPool(seat.recorder);
   let hasOpened = false;
   let slot = 0;
+  let inFlight = 0;
+  let endedAt: Micros = 0;
   const opened = (): void => {
     hasOpened = true;
   };
   const sessions = Array.from({ length: connections }, () => seat.dial({ opened }));
-  const send: Sender["send"] = (as, ended) => {
-    const choice = choose(slot);
-    const own = as === "held back" ? HELD_BACK : nextOpen(sessions, slot);
-    const session = as === "probe" && own !== null ? (open?.through(own) ?? own) : own;
+  const choose = (): Choice => {
     slot += 1;
+    return options.choose(slot - 1);
+  };
+  const send = (as: Purpose, ended: (ending: Ending) => void, choice = choose()): void => {
+    const own = as === "held back" ? HELD_BACK : nextOpen(sessions, slot - 1);
+    const session = as === "probe" && own !== null ? (open?.through(own) ?? own) : own;
+    inFlight += 1;
     slots.start(as === "load" ? { ...choice, role: as } : choice, session, (ending) => {
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
+      inFlight -= 1;
+      endedAt = clock.now();
       ended(ending);
     });
   };
+  const lone = new LoneWriter(clock, {
+    choose,
+    send: (choice, ended) => send("load", ended, choice),
+    idleSince: () => (inFlight === 0 ? endedAt : null),
+  });
   const close = (): void => {
     open?.close();
     for (const session of sessions) session.close();
   };
-  return { live, hasOpened: () => hasOpened, send, close };
+  return { live, hasOpened: () => hasOpened, send, close, lone };
 }
 
 function nextOpen(sessions: readonly SystemSession[], turn: number): SystemSession | null {

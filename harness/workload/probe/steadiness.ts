@@ -192,5 +192,9 @@ export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
     fastestUs: later(one.fastestUs, other.fastestUs),
     backlogUs: Math.max(one.backlogUs, other.backlogUs),
     ...(one.crowd && { crowd: one.crowd === other.crowd ? one.crowd : "changing" }),
+    ...(one.lone &&
+      other.lone && {
+        lone: { ...one.lone, pausedAt: Math.min(one.lone.pausedAt, other.lone.pausedAt) },
+      }),
   }));
 }

@@ -37,6 +37,11 @@ await t.test("the first failover is the scenario's own, and the others wait", as
   t.equal(failovers, 20);
   t.ok(steps.slice(1).every(({ atMs, when }) => atMs === null && when?.after === "recovered"));
   t.ok(new Set(steps.map(({ when }) => when?.plusMs)).size > 10, "at random times");
+  t.same(
+    steps.map((step) => "isAimed" in step),
+    steps.map((_, index) => index % 2 === 1),
+    "every second one is aimed",
+  );
 });
 
 await t.test("a scenario can say the same, and the flag overrides it", async (t) => {

@@ -1,0 +1,33 @@
+/** Says after which flush of the guest a fault of a series came (chaos/run/steps/aim). */
+import { eventsNamed } from "../../record/events.ts";
+import type { FlushAim, RunEvent } from "../../record/types.ts";
+import { escapeControls } from "../../support/input/escape.ts";
+import { type FaultInstant, numberField } from "../shared/events.ts";
+import { counted } from "../shared/wording.ts";
+
+/** Undefined for a fault that came at a random instant. */
+export function aimOf(
+  { at }: Pick<FaultInstant, "at">,
+  events: readonly RunEvent[],
+): FlushAim | undefined {
+  const aimed = eventsNamed(events, "aimed").find(({ atInjectUs }) => atInjectUs === at);
+  if (aimed === undefined) return undefined;
+  const named = eventsNamed(events, "aimed-files").find(({ atInjectUs }) => atInjectUs === at);
+  return {
+    flush: numberField(aimed, "flush"),
+    flushes: numberField(aimed, "flushes"),
+    isAlone: aimed.isAlone === true,
+    files: named?.files ?? [],
+  };
+}
+
+/** Completes "the crash came", such as `after the write's flush 1 of 2, to app.db-wal`. */
+export function describeAim({ flush, flushes, isAlone, files }: FlushAim): string {
+  const which = isAlone
+    ? `after the write's flush ${flush} of ${flushes}`
+    : "between two flushes under load";
+  const [file, ...others] = files;
+  if (file === undefined) return which;
+  const more = others.length === 0 ? "" : ` and ${counted(others.length, "other file")}`;
+  return escapeControls(`${which}, ${isAlone ? "to" : "the first to"} ${file}${more}`);
+}

@@ -1,0 +1,30 @@
+/** The events of a fault that is aimed at a guest's flush (chaos/run/steps/aim). */
+
+type None = Readonly<Record<never, never>>;
+
+export interface AimEvents {
+  /** The host begins to count the guest's flushes. */
+  "flush-watch": None;
+  /** While the harness watches: a flush is durable. `marked` counts those with the write's id. */
+  "guest-flush": { number: number; marked: number };
+  /** The guest's disk stands still. `blocks` are those of the last flush that is durable. */
+  "flush-held": { blocks: readonly number[]; wallMs: number };
+  "flush-hold-expired": None;
+  /** The harness paused the probe or held a flush, so this time says nothing about the service. */
+  "aim-pause": { fromAtUs: number; toAtUs: number };
+  /**
+   * The fault of that instant came after this flush, counted from 1. A write takes `flushes`.
+   * `isAlone`: one write was in flight. Otherwise the count began at a random instant under load.
+   */
+  aimed: {
+    atInjectUs: number;
+    flush: number;
+    flushes: number;
+    isAlone: boolean;
+    blocks: readonly number[];
+    /** The host's time of day at the hold. */
+    wallMs: number;
+  };
+  /** The files that own those blocks. */
+  "aimed-files": { atInjectUs: number; files: readonly string[] };
+}
