@@ -1,7 +1,8 @@
-/** Repeated failovers find the guest book's planted bug, and pass it without the bug. */
-import { writeFileSync } from "node:fs";
+/** Repeated failovers find a bug with a narrow window, and pass a correct application. */
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook } from "../../support/protected-stack.ts";
 import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
@@ -11,15 +12,19 @@ t.setTimeout(2 * options.timeout);
 
 const RUN = "run level2/kill-active --guest ./compose.yml --workload ./requests.http";
 
-await t.test("an entry without its card fails the run", options, async (t) => {
-  const cwd = copyOfGuestbook(t);
-  writeFileSync(join(cwd, ".env"), "TRANSACTION=off\n");
+await t.test("an aimed crash finds two commits behind a slow hash", options, async (t) => {
+  const cwd = t.testdir();
+  cpSync(join(packageRoot(), "suites/e2e/compose/files/hash"), cwd, { recursive: true });
   const line = `${RUN} --failovers 4 --workload-option drainMs=1s`;
   const { status, out, err } = await inProject(cwd, line);
   const verdict = latestVerdict(cwd);
   t.equal(status, 1, "exit status", { out, err });
-  t.match(checksOf(verdict), { atomicity: /^fail: .*read-card/, durability: /^pass/ });
-  t.ok(verdict.failovers?.each.some(({ writes }) => writes["half-done"]));
+  t.match(checksOf(verdict), { atomicity: /^fail: .*read-password/, durability: /^pass/ });
+  const files = ["logins.db-wal in the volume data"];
+  t.has(verdict.failovers?.each[1], {
+    aim: { flush: 1, flushes: 2, isAlone: true, files },
+    writes: { "half-done": 1 },
+  });
   t.match(err, /failover 1 of 4: kill-host.*failover 4 of 4: kill-host/s);
 });
 
@@ -28,5 +33,5 @@ await t.test("with one transaction, it passes and says what that is worth", opti
   const { status, out, err } = await inProject(cwd, `${RUN} --failovers 2`);
   t.equal(status, 0, "exit status", { out, err });
   t.match(checksOf(latestVerdict(cwd)), { atomicity: /^pass/ });
-  t.match(out.replaceAll(/\s+/g, " "), /interrupted \d+ writes in 2 failovers .* under 77\.7 %/);
+  t.match(out.replaceAll(/\s+/g, " "), /aimed 1 failover .* under 95 % of random failovers/);
 });

@@ -6,7 +6,7 @@ import { execa } from "execa";
 import { mean, median } from "simple-statistics";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { downtimeOf, failoverViews } from "../../../reports/model/failovers.ts";
+import { downtimeOf, type FailoverView, failoverViews } from "../../../reports/model/failovers.ts";
 import type { Bench } from "./bench.ts";
 import { atMost, fact, figure, type Row } from "./row.ts";
 
@@ -79,9 +79,36 @@ export async function failovers(bench: Bench): Promise<readonly Row[]> {
     atMost(`Time of ${SHORT} failovers over that of one`, secondsOf(series) / secondsOf(single), 5),
     figure("A further failover, beyond its downtime", overheads, { unit: "s", decimals: 1 }),
     atMost("The same on average, s", mean(overheads), 3),
+    ...aimRows(series.map(({ verdict }) => failoverViews(verdict))),
     atMost("Runs that did not pass", failed.length, 0),
     ...(await growthRows(bench, "Simulated", "--bed sim")),
     ...(bench.isFull ? await growthRows(bench, "The guest book", GUEST_BOOK) : []),
+  ];
+}
+
+/** A failover costs the time from the fault before it to its own, which includes the aiming. */
+function aimRows(series: readonly (readonly FailoverView[])[]): readonly Row[] {
+  const all = series.flatMap((views) =>
+    views.slice(1).map((view, index) => ({
+      isAimed: view.aim !== undefined,
+      costMs: view.atMs - (views[index]?.atMs ?? Number.NaN),
+      downtimeMs: downtimeOf(view) ?? Number.NaN,
+    })),
+  );
+  const aimed = all.filter(({ isAimed }) => isAimed);
+  const random = all.filter(({ isAimed }) => !isAimed);
+  if (aimed.length === 0)
+    return [fact("Aimed failovers", "none", { target: "half", isMet: false })];
+  const costOf = (some: typeof all): number => mean(some.map(({ costMs }) => costMs));
+  const downtimesOf = (some: typeof all): number[] => some.map(({ downtimeMs }) => downtimeMs);
+  return [
+    atMost(
+      "Time of an aimed failover over that of a random one",
+      costOf(aimed) / costOf(random),
+      1.2,
+    ),
+    figure("Downtime of an aimed failover", downtimesOf(aimed), { unit: "ms", decimals: 0 }),
+    figure("Downtime of a random failover", downtimesOf(random), { unit: "ms", decimals: 0 }),
   ];
 }
 
