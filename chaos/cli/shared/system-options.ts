@@ -17,7 +17,11 @@ const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrin
 export function addSystemOptions(program: Command): void {
   for (const command of program.commands.filter((command) => COMMANDS.includes(command.name()))) {
     command
-      .option("--env-file <file>", "compose file: use this in place of .env", more)
+      .option(
+        "--env-file <file>",
+        "with --system, or init --guest: use this in place of .env",
+        more,
+      )
       .option("--without <services>", "compose file: leave these services out", more)
       .hook("preAction", qualifySystem);
   }
@@ -61,8 +65,12 @@ function qualifyApplication(
   command: CommandUnknownOpts,
   { envFile, without = [], option }: Partial<SystemParts> & SystemFlags,
 ): void {
-  if (envFile !== undefined)
-    throw new UsageError("--env-file does not work with --guest", "Set COMPOSE_ENV_FILES instead.");
+  if (envFile !== undefined && command.name() !== "init")
+    throw new UsageError(
+      `${command.name()} --guest does not take --env-file`,
+      "Set COMPOSE_ENV_FILES instead.",
+    );
+  if (without.length === 0) return;
   if (!["run", "sim", "limits", "init"].includes(command.name()))
     throw new UsageError(`${command.name()} --guest does not take --without`, "Leave it out.");
   const services = [option?.["without"] ?? [], ...without].flat().join(",");

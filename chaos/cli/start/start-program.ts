@@ -2,8 +2,6 @@
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
-import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { wrap } from "../../../reports/support/screen.ts";
 import { addOption, onlyGuest, SITE } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
@@ -32,7 +30,10 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
     .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
     .option("--ssh <sites>", "check your own sites instead: b=ops@ams1,third=ops@par1")
     .option(...JSON_ONLY)
-    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
+    .addHelpText(
+      "after",
+      "\nExit status:\n  0 built-in guests can run, even without Docker   3 a prerequisite is missing",
+    )
     .action(async (options) => {
       const { doctorCommand } = await import("./doctor/diagnose.ts");
       end(await doctorCommand(options, shell));
@@ -54,6 +55,7 @@ function addInit(program: Command, shell: Shell): void {
     .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")
     .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
     .option(SITE[0], "with --guest: move the application to site b: b=all", SITE[2])
+    .option("--verbose", "print every note, and a tour of the live cluster")
     .action(async (folder, flags) => {
       const { system, guest, option, workload, site, level } = flags;
       if ((guest ?? option ?? workload ?? site ?? level) !== undefined) {
@@ -63,6 +65,7 @@ function addInit(program: Command, shell: Shell): void {
       }
       const project = resolve(shell.cwd, folder);
       const { writeStarter, writeStackStarter } = await import("./init/starter.ts");
+      const { renderInit } = await import("./init/output.ts");
       const {
         files,
         commands,
@@ -70,14 +73,13 @@ function addInit(program: Command, shell: Shell): void {
       } = system === undefined
         ? writeStarter(project)
         : await writeStackStarter(project, system, shell);
-      const lines = [
-        ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
-        ...notes.flatMap((note) => ["", ...wrap(escapeControls(note), shell.outScreen.width)]),
-        "",
+      const next = [
         "Add .faultline/ (run records) to .gitignore. Then try:",
-        ...(folder === "." ? [] : [`  cd ${escapeControls(quoted(folder))}`]),
+        ...(folder === "." ? [] : [`  cd ${quoted(folder)}`]),
         ...commands.map((command) => `  ${command}`),
       ];
-      shell.out(`${lines.join("\n")}\n`);
+      shell.out(
+        renderInit({ files, notes, commands: next }, shell.outScreen, flags.verbose === true),
+      );
     });
 }

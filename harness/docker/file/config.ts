@@ -136,3 +136,16 @@ export async function readConfig(
   if (!parsed.success) throw invalid(redact(problemsOf(parsed.issues, "the file")));
   return parsed.output;
 }
+
+/** The variables that the files use without a default, and that Compose replaces with nothing. */
+export async function readUnsetVariables(
+  command: CommandLine,
+  files: readonly string[],
+  env: Env,
+): Promise<readonly string[]> {
+  const named = files.flatMap((file) => ["-f", file]);
+  const { stderr } = await run([...command, ...named, "config", "--quiet"], env);
+  // Compose reports them only in its warnings.
+  const names = [...stderr.matchAll(/The \\?"(\w+)\\?" variable is not set/g)];
+  return [...new Set(names.map(([, name = ""]) => name))].sort();
+}

@@ -126,6 +126,19 @@ export interface ContainerNode {
 }
 
 /**
+ * One container. It is a job if another service waits for its end, or if it has the label
+ * `faultline.job: true`.
+ */
+export interface StackNode extends ContainerNode {
+  /** The TCP ports under `ports` and `expose`, as the container sees them. */
+  readonly ports: readonly number[];
+  /** Services, not nodes. */
+  readonly dependsOn: readonly string[];
+  /** From the label `faultline.primary`: a shell command that succeeds only on the primary. */
+  readonly primaryCommand: string | undefined;
+}
+
+/**
  * Podman's events and networks differ from Docker's.
  * @param printed by `docker version` or `docker compose version`
  * @throws HarnessError NO_DOCKER

@@ -15,11 +15,11 @@ export interface HttpPort {
 }
 
 const USUAL = /^(80|81|443|[3-5]00\d|3333|4200|5173|8[0-4]\d\d|8888|900\d)$/;
-/** SSH, mail, DNS, databases, brokers, gRPC and debuggers. */
+/** SSH, mail, DNS, databases, brokers, video streams, gRPC and debuggers. */
 const NOT_HTTP = new Set([
   ...[21, 22, 25, 53, 110, 143, 389, 465, 587, 636, 993, 995, 1025, 1433, 1521, 1883, 2181, 2222],
   ...[2345, 2379, 2380, 3306, 4222, 4317, 5005, 5432, 5672, 5678, 6379, 7233, 7687, 9042, 9092],
-  ...[9093, 9229, 9230, 11211, 24678, 26379, 27017, 29092, 35729, 50051, 50052],
+  ...[554, 1935, 9093, 9229, 9230, 11211, 24678, 26379, 27017, 29092, 35729, 50051, 50052],
 ]);
 /** These speak FastCGI or uwsgi to a web server. */
 const GATEWAY = /\bfpm\b|\buwsgi\b(?!.*--http)/;

@@ -3,8 +3,9 @@
  * a data store, a proxy, a tool or a one-off task. The guesses guide the suggestions of `faultline
  * init`, the wait for set-up containers, and the search for the primary.
  */
+
+import type { StackNode } from "./deployment.ts";
 import { builtFrom } from "./dockerfile.ts";
-import type { StackNode } from "./stack.ts";
 
 /** Matches a name that has one of the words between its separators. */
 export function wordsIn(words: string): RegExp {
@@ -119,4 +120,18 @@ export function isTask(node: StackNode): boolean {
   const command = commandOf(node);
   const isClient = CLIENT.test(command) && !SERVER.test(command) && protocolOf(node) !== undefined;
   return node.isJob || isClient || (mayBeTask(node) && TASK.test(node.service));
+}
+
+/**
+ * Whether a test without this service would miss the user's application. That is a service of no
+ * other kind which has its own build, or which depends on or names a store.
+ */
+export function isApplication(service: string, nodes: readonly StackNode[]): boolean {
+  const node = nodes.find((other) => other.service === service);
+  if (node === undefined || kindOf(node) !== "app") return false;
+  const words = Object.values(node.config.environment).flatMap((it) => it?.split(/[^\w.-]+/) ?? []);
+  const used = [...node.dependsOn, ...words];
+  const stores = nodes.filter((other) => kindOf(other) === "store");
+  const hasStore = stores.some(({ aliases }) => aliases.some((name) => used.includes(name)));
+  return node.config.build !== undefined || hasStore;
 }

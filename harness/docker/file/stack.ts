@@ -9,7 +9,8 @@ import { escapeLines } from "../../support/input/escape.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import { splitSystem } from "../../support/system-flags.ts";
 import { composePaths } from "./config.ts";
-import type { Config, ContainerNode, Deployment, Env } from "./deployment.ts";
+import type { Config, Deployment, Env, StackNode } from "./deployment.ts";
+import { isApplication } from "./kinds.ts";
 import { replicasOf, withoutIdle } from "./left-out.ts";
 import { readModel } from "./model.ts";
 import { findPublished, isThisMachine, listPublished, type ServiceAddress } from "./published.ts";
@@ -19,18 +20,7 @@ export interface Stack extends Deployment {
   readonly nodes: readonly StackNode[];
 }
 
-/**
- * One container. It is a job if another service waits for its end, or if it has the label
- * `faultline.job: true`.
- */
-export interface StackNode extends ContainerNode {
-  /** The TCP ports under `ports` and `expose`, as the container sees them. */
-  readonly ports: readonly number[];
-  /** Services, not nodes. */
-  readonly dependsOn: readonly string[];
-  /** From the label `faultline.primary`: a shell command that succeeds only on the primary. */
-  readonly primaryCommand: string | undefined;
-}
+export type { StackNode };
 
 /** The number of containers is limited, because each pair of nodes has proxies of its own. */
 const NODES_MAX = 32;
@@ -73,7 +63,10 @@ export function testableStack(whole: Config, choice: Choice): Stack {
   if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
   const list = escapeLines(redact(problems.map((problem) => `\n  ${problem}`).join("")));
   const refused = refusedServicesOf(config).filter((name) => !needed.includes(name));
-  const canLeaveOut = refused.length > 0 && nodes.some((node) => !refused.includes(node.service));
+  const canLeaveOut =
+    refused.length > 0 &&
+    nodes.some((node) => !refused.includes(node.service)) &&
+    !refused.some((name) => isApplication(name, nodes));
   const hint = [
     ...(canLeaveOut ? [`If the test can do without: --without ${refused.join(",")}`] : []),
     ...howToChange,

@@ -3,8 +3,15 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import t from "tap";
+import { parse } from "yaml";
 import { writeGuestStarter } from "../../../chaos/cli/start/init/guest-starter.ts";
+import { projectAt } from "../../../chaos/cli/start/init/project.ts";
 import { writeStarter } from "../../../chaos/cli/start/init/starter.ts";
+import {
+  guestWorkflow,
+  pairWorkflow,
+  stackWorkflow,
+} from "../../../chaos/cli/start/init/workflows.ts";
 import { guestOf } from "../../support/compose-guest.ts";
 import { scriptsOf } from "../../support/workflow.ts";
 
@@ -22,21 +29,21 @@ function init(cwd: string, services: object, file = "compose.yml", choices = {})
 }
 
 function runStepIn(cwd: string, name = "faultline-failover.yml") {
-  return scriptsOf(cwd, name, "failover").find(({ run }) => run.startsWith("faultline run"));
+  return scriptsOf(cwd, name, "failover").find(({ run }) => run.startsWith("exec faultline run"));
 }
 
 await t.test("a stack gets a starter, and a workflow that compares two faults", async (t) => {
   const cwd = t.testdir({ ".git": {} });
-  const { files, notes } = await init(cwd, STACK);
+  const { files, notes, details } = await init(cwd, STACK);
   t.same(files, [
     { path: "requests.http", state: "created" },
     { path: WORKFLOW, state: "created" },
   ]);
   t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://app:8080/");
-  t.match(notes.join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
+  t.match([...notes, ...details].join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
   t.match(
     runStepIn(cwd)?.run,
-    /^faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
+    /^exec faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
   );
   t.notMatch(readFileSync(join(cwd, WORKFLOW), "utf8"), "sudo");
 });
@@ -145,3 +152,38 @@ for (const [port, request] of [
     t.match(readFileSync(join(cwd, "requests.http"), "utf8"), request);
   });
 }
+
+await t.test("a port that shows HTTP is guessed before one that is only open", async (t) => {
+  const cwd = t.testdir({ ".git": {} });
+  const needs = (name: string) => ({ depends_on: { [name]: {} } });
+  const video = { image: "node", ports: [{ target: 7_935 }], ...needs("db") };
+  const webserver = {
+    image: "debian",
+    ports: [{ target: 443 }, { target: 80 }],
+    ...needs("video"),
+  };
+  await init(cwd, { ...DATABASE, video, webserver });
+  t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://webserver:80/");
+});
+
+await t.test("each run gets the runner's signal, and ends before its job", async (t) => {
+  const project = projectAt(t.testdir({ ".git": {} }));
+  const all = [
+    pairWorkflow(project),
+    guestWorkflow(project, []),
+    stackWorkflow(project, [], "own"),
+  ];
+  type Step = { run?: string; uses?: string; if?: string; "timeout-minutes"?: number };
+  type Jobs = Record<string, { "timeout-minutes": number; steps: Step[] }>;
+  const jobs = all
+    .flatMap((workflow) => Object.values(workflow))
+    .flatMap((text) => Object.values((parse(text) as { jobs: Jobs }).jobs));
+  t.equal(jobs.length, 4);
+  for (const { steps, "timeout-minutes": ofJob } of jobs) {
+    const runs = steps.filter(({ run = "" }) => /faultline (run|suite)/.test(run));
+    for (const { run } of runs) t.match(run, /exec (faultline|sudo .* timeout .*faultline)/);
+    const minutes = runs.reduce((sum, step) => sum + Number(step["timeout-minutes"]), 0);
+    t.ok(minutes > 0 && minutes < ofJob, `${minutes} of ${ofJob} minutes`);
+    t.match(steps.at(-1), { uses: /upload-artifact/, if: "always()" });
+  }
+});

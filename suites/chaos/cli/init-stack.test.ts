@@ -72,7 +72,7 @@ await t.test("an application gets requests to fill in, and keeps its own", { ski
   t.match(await inProject(cwd, run), { status: 4, err: /requests\.http:6: .*FILL_IN_WRITE_PATH/ });
 
   writeFileSync(path, "mine");
-  t.match((await init(cwd, "docker-compose.yml")).out, "kept    requests.http");
+  t.match((await init(cwd, "docker-compose.yml")).out, "kept requests.http");
   t.equal(readFileSync(path, "utf8"), "mine");
 });
 
@@ -107,7 +107,7 @@ for (const isPairFirst of [true, false]) {
       const nightly = scriptsOf(cwd, "faultline-stack.yml", "nightly").map(({ run }) => run);
       t.match(
         nightly.join("\n"),
-        /^sudo .* run \.\/stack-scenarios --system \.\/docker-compose\.yml/m,
+        /^exec sudo .* run \.\/stack-scenarios --system \.\/docker-compose\.yml/m,
       );
     },
   );

@@ -21,8 +21,8 @@ await t.test(
     await t.rejects(stack.init(flags), /requests.http:2.*no service "ap"/s);
     writeFileSync(file, requests.replace("guest-", "{{$$processEnv GUEST_TOKEN}}-"));
     process.env["GUEST_TOKEN"] = "rosebud-1941";
-    const printed = (await stack.init(flags)).replaceAll("\n", " ");
-    t.match(printed, /application \(app\) is at site b.*writes to your data/);
+    const printed = (await stack.init(`${flags} --verbose`)).replaceAll(/\s+/g, " ");
+    t.match(printed, /writes to your data.*application \(app\) is at site b/);
     t.notMatch(readFileSync(join(folder, "faultline.yml"), "utf8"), "rosebud");
     const status = async (): Promise<ClusterStatus> =>
       JSON.parse(await stack.faultline("status --json")) as ClusterStatus;

@@ -300,7 +300,7 @@ function render(
   const opening = uses.length === 0 ? [] : ["Can it run on your compose file?", ...ofUses, ""];
   const ready = uses.every(({ canRun }) => canRun)
     ? "Ready to run."
-    : "Not ready for your compose file. Built-in guests and the simulator can run.";
+    : "Ready for built-in guests and the simulator, so the exit status is 0.\nNot ready for your compose file.";
   const last = isReady ? ready : "Not ready: fix the items marked missing.";
   return `${[...opening, ...lines, "", last].join("\n")}\n`;
 }

@@ -1,6 +1,7 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { isApplication } from "../../../../harness/docker/file/kinds.ts";
 import { refusedServicesOf } from "../../../../harness/docker/file/refusals.ts";
 import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { nodesOf } from "../../../../harness/docker/file/stack.ts";
@@ -17,7 +18,7 @@ import { type Needed, notesOnCheckout } from "./checkout.ts";
 import { projectAt } from "./project.ts";
 import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
 import { createAll, type Starter } from "./starter.ts";
-import { FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
+import { envFieldsOf, FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
 export interface GuestChoices {
   readonly service: ComposeGuest;
@@ -26,10 +27,14 @@ export interface GuestChoices {
   /** The other words that `run` needs, such as `--site b=app`. */
   readonly flags?: readonly string[];
   readonly level?: Level;
+  /** Of `--env-file`, as absolute paths. */
+  readonly envFiles?: readonly string[];
 }
 
 const NO_REQUESTS =
   "Faultline found only a database, so the workflow sends no requests: it tests that database with its own client. To test an application, delete the workflow, and run init again with --workload ./requests.http.";
+
+const LIVE_REQUESTS = `To measure the application in the live cluster too, run init again with --workload. The cluster then keeps sending the write in ${REQUESTS_FILE}.`;
 
 type Part = Required<Omit<Starter, "commands">>;
 
@@ -40,11 +45,11 @@ type Part = Required<Omit<Starter, "commands">>;
  * @returns paths and commands for the working directory
  */
 export async function writeGuestStarter(
-  { service, workload: given, flags = [], level = 2 }: GuestChoices,
+  { service, workload: given, flags = [], level = 2, envFiles = [] }: GuestChoices,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
-): Promise<Required<Starter>> {
+): Promise<Required<Starter> & { readonly details: readonly string[] }> {
   const folder = dirname(service.file);
-  const unfit = refusedServicesOf(service.config).filter((name) => service.outside.includes(name));
+  const unfit = dispensableUnfitOf(service);
   const nodes = nodesOf(service.config).filter(
     (node) => ![...service.leftOut, ...unfit].includes(node.service),
   );
@@ -68,8 +73,7 @@ export async function writeGuestStarter(
   };
   const offerRequests = (): Part => {
     const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0]) });
-    const live = `To measure the application in the live cluster too, run init again with --workload. The cluster then keeps sending the write in ${REQUESTS_FILE}.`;
-    return { files, notes: [...adviceOn(entrances, files[0]?.state === "created"), live] };
+    return { files, notes: adviceOn(entrances, files[0]?.state === "created") };
   };
   const sources = sourcesOf({ files: service.files, envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];
@@ -82,7 +86,7 @@ export async function writeGuestStarter(
   };
   const parts = [
     ...(isOffered ? [orNote("request file", offerRequests)] : []),
-    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed, level)),
+    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed, { level, envFiles })),
   ];
   const words = ["faultline", "run", FAILOVER_SCENARIOS[level][0], ...flagsIn(cwd)];
   return {
@@ -90,12 +94,21 @@ export async function writeGuestStarter(
       .flatMap(({ files }) => files)
       .map(({ path, state }) => ({ path: relative(cwd, join(folder, path)), state })),
     notes: [
-      ...parts.flatMap(({ notes }) => notes),
       ...(workload === undefined ? [NO_REQUESTS] : notesOnRun(service, unfit)),
+      ...parts.flatMap(({ notes }) => notes),
       ...notesOnProfiles(service),
     ],
+    details: isOffered ? [LIVE_REQUESTS] : [],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };
+}
+
+/** The services outside the guest that a run refuses, and that the workflow can leave out. */
+function dispensableUnfitOf({ config, outside }: ComposeGuest): readonly string[] {
+  const nodes = nodesOf(config);
+  return refusedServicesOf(config).filter(
+    (name) => outside.includes(name) && !isApplication(name, nodes),
+  );
 }
 
 /** A run isolates the stack from the machine, so it refuses more than a live cluster does. */
@@ -116,13 +129,21 @@ function notesOnProfiles({ inactive }: ComposeGuest): readonly string[] {
   return inactive.length === 0 ? [] : [off];
 }
 
-function addWorkflow(folder: string, flags: readonly string[], needed: Needed, level: Level): Part {
+function addWorkflow(
+  folder: string,
+  flags: readonly string[],
+  needed: Needed,
+  { level, envFiles }: Pick<GuestChoices, "level" | "envFiles">,
+): Part {
   const project = projectAt(folder);
-  const files = createAll(folder, guestWorkflow(project, flags, level));
-  const line = flags.map(quoted).join(" ");
+  const files = createAll(folder, guestWorkflow(project, flags, level, envFiles));
+  const lines = [flags.map(quoted).join(" "), ...envFieldsOf(project, envFiles)];
   const stale = files
-    .filter(({ path, state }) => state === "kept" && !hasLine(join(folder, path), line))
-    .map(() => `The workflow was kept, and may not run with ${line}. To replace it, delete it.`);
+    .filter(({ state }) => state === "kept")
+    .flatMap(({ path }) => lines.filter((line) => !hasLine(join(folder, path), line)))
+    .map(
+      (line) => `The workflow was kept, and may not run with ${line}. To replace it, delete it.`,
+    );
   const all = [...needed.files, ...files.map(({ path }) => join(folder, path))];
   return { files, notes: [...stale, ...notesOnCheckout(project, { ...needed, files: all })] };
 }

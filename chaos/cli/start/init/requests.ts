@@ -71,12 +71,13 @@ export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean)
       : `The file does not show which URL is the application's. The first guess is ${shown(best)}, but these are as likely: ${listOf(tied)}. Check the URL in ${REQUESTS_FILE}.`;
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
-    "the path and body of a request that stores something",
-    "the path of one that reads it back",
-    "optionally, a second read from another table or store",
+    "a request that stores something",
+    "one that reads it back",
   ];
   return [
     urls.length === 0 ? place : `${place} Other candidates: ${listOf(urls)}`,
-    ...(isNew ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join("; ")}.`] : []),
+    ...(isNew
+      ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join(", and ")}.`]
+      : []),
   ];
 }

@@ -18,6 +18,7 @@ import type { Shell } from "../../shared/shell.ts";
 import { notesOnCheckout } from "./checkout.ts";
 import { type Project, packageAt, projectAt } from "./project.ts";
 import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import { notesOnUnset } from "./surroundings.ts";
 import { pairWorkflow, stackWorkflow } from "./workflows.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
@@ -149,7 +150,8 @@ export async function writeStackStarter(
   ];
   const privateFiles = [...sources.privateFiles, ...settingsBeside(join(folder, REQUESTS_FILE))];
   const missed = notesOnCheckout(project, { files: needed, privateFiles });
-  return { files: written, commands: [commandOf()], notes: [...notes, ...missed] };
+  const unset = await notesOnUnset({ files: stack?.files ?? [], envFile }, env);
+  return { files: written, commands: [commandOf()], notes: [...unset, ...notes, ...missed] };
 }
 
 function scenarioOf({ name }: StarterTarget, command: string): string {

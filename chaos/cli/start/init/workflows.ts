@@ -35,6 +35,27 @@ export const FAILOVER_SCENARIOS = {
 /** Enough to find a bug that shows in one failover of seven, in a few minutes. */
 const FAILOVERS = 20;
 
+/**
+ * Minutes for each run of a job. A job's own timeout would cancel the upload of its reports, so that
+ * is the sum of these and of the time for the other steps.
+ */
+const MINUTES = {
+  smoke: 15,
+  quick: 50,
+  table: 120,
+  scenarios: 50,
+  failover: 80,
+  others: 10,
+} as const;
+
+/**
+ * The start of a step that runs Faultline. Its command needs `exec`: at a timeout or a cancellation
+ * the runner signals only the step's shell, and a run that gets the signal writes its reports.
+ */
+function runStep(project: Project, minutes: number, fields: readonly string[] = []): string {
+  return `${stepIn(project, project.folder, [`timeout-minutes: ${minutes}`, ...fields])} >-`;
+}
+
 function baselineFlag(project: Project, folder: string): string {
   return `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}${folder}}`;
 }
@@ -49,6 +70,8 @@ function withBaseline(
   folders: Readonly<Record<string, string>>,
   runs: readonly string[],
 ): readonly string[] {
+  const summaries = Object.keys(folders).map((out) => `${out}/summary.json`);
+  const unlessCut = `if grep -qs '"interrupted after' ${summaries.join(" ")}; then exit 1; fi`;
   // Of several runs, one may have been skipped.
   const copies = Object.entries(folders).map(
     ([out, base], _, all) =>
@@ -68,10 +91,10 @@ function withBaseline(
           restore-keys: "${cache}-base-\${{ github.base_ref }}:"
       - run: mkdir -p ${Object.values(folders).join(" ")}`,
     ...runs,
-    `# A branch's results are the baseline of the pull requests into it.
+    `# A branch's results are the baseline of the pull requests into it, unless its run timed out.
       - id: base
         if: \${{ !cancelled() && github.event_name != 'pull_request' }}
-        run: ${["|", ...copies].join(SCRIPT)}
+        run: ${["|", unlessCut, ...copies].join(SCRIPT)}
       - if: \${{ !cancelled() && steps.base.outcome == 'success' }}
         uses: actions/cache/save@v5
         with:
@@ -109,9 +132,9 @@ export function pairWorkflow(project: Project): Workflow {
   const folders = { results: "results/base", "results/suite": "results/base/suite" } as const;
   const run = (command: string, input: keyof typeof INPUTS, out: keyof typeof folders): string =>
     [
-      `${stepIn(project, project.folder)} >-`,
+      runStep(project, MINUTES.smoke),
       `ls -R ${input} 2>/dev/null | grep -E '${INPUTS[input]}' >/dev/null || exit 0;`,
-      `faultline ${command} ./${input} --out ${root}${out}`,
+      `exec faultline ${command} ./${input} --out ${root}${out}`,
       baselineFlag(project, folders[out]),
       REPORTERS,
       `--reporter history:${root}results/history/\${{ github.run_id }}-${input}.json`,
@@ -129,7 +152,7 @@ export function pairWorkflow(project: Project): Workflow {
 # The nightly run keeps that baseline from expiring.
 ${headOf(name, "17 2 * * *")}
   smoke:
-    timeout-minutes: 30
+    timeout-minutes: ${2 * MINUTES.smoke + MINUTES.others}
 ${jobOf(project, "smoke-report", withHistory(cache, withBaseline(cache, folders, runs)))}`;
   return { [`${root}${FOLDER}/${name}.yml`]: text };
 }
@@ -161,19 +184,21 @@ export function stackWorkflow(
 ): Workflow {
   const name = `stack${suffixOf(project)}`;
   const root = wayToRoot(project);
-  const run = (command: string, out: string): string =>
+  const run = (command: string, out: string, minutes: number): string =>
     [
-      `${stepIn(project, project.folder)} >-`,
-      command,
+      runStep(project, minutes),
+      `exec ${command}`,
       flags.map(literal).map(quoted).join(" "),
       `--out ${root}results/${out} ${REPORTERS}`,
     ].join(SCRIPT);
-  const asRoot = `${AS_ROOT}${SCRIPT}faultline run`;
+  // The runner's signal does not reach a process of root, so that run gets one a little earlier.
+  const asRoot = (minutes: number): string =>
+    `${AS_ROOT}${SCRIPT}timeout --foreground --signal=INT ${minutes - 2}m faultline run`;
   const quick = withBaseline(
     `faultline${suffixOf(project)}-stack`,
     { "results/table": "results/base" },
     [
-      run("faultline run --columns quick", "table") +
+      run("faultline run --columns quick", "table", MINUTES.quick) +
         SCRIPT +
         baselineFlag(project, "results/base"),
     ],
@@ -181,35 +206,45 @@ export function stackWorkflow(
   const nightly = [
     "# The columns power and full need these tools, and root. sudo keeps only named variables.",
     "- run: sudo apt-get update && sudo apt-get install -y libnbd-bin e2fsprogs fuse3",
-    run(asRoot, "table"),
-    ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios") + FIELD + ALWAYS]),
-    `- if: \${{ !cancelled() }}${FIELD}run: sudo chown -R "$(id -u)" results`,
+    run(asRoot(MINUTES.table), "table", MINUTES.table),
+    ...(scenarios === null
+      ? []
+      : [
+          run(`${asRoot(MINUTES.scenarios)} ./${scenarios}`, "scenarios", MINUTES.scenarios) +
+            FIELD +
+            ALWAYS,
+        ]),
+    `- if: always()${FIELD}run: sudo chown -R "$(id -u)" results`,
   ];
   const text = `# The quick faults on each service on every push, and all faults each night.
 # A pull request is compared with its base branch.
 ${headOf(`faultline-${name}`, "47 2 * * *")}
   quick:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
-    timeout-minutes: 60
+    timeout-minutes: ${MINUTES.quick + MINUTES.others}
 ${jobOf(project, "stack-report", quick)}
   nightly:
     if: github.event_name != 'push' && github.event_name != 'pull_request'
-    timeout-minutes: 180
+    timeout-minutes: ${MINUTES.table + MINUTES.scenarios + MINUTES.others}
 ${jobOf(project, "stack-report", nightly)}`;
   return { [`${root}${FOLDER}/faultline-${name}.yml`]: text };
 }
 
-/** @param flags the words of `run` that select the protected service and the application's requests */
+/**
+ * @param flags the words of `run` that select the protected service and the application's requests
+ * @param envFiles Compose reads these in place of `.env`
+ */
 export function guestWorkflow(
   project: Project,
   flags: readonly string[],
   level: keyof typeof FAILOVER_SCENARIOS = 2,
+  envFiles: readonly string[] = [],
 ): Workflow {
   const name = `faultline-failover${suffixOf(project)}`;
   const root = wayToRoot(project);
   const run = [
-    `${stepIn(project, project.folder)} >-`,
-    `faultline run ${FAILOVER_SCENARIOS[level].join(" ")} --failovers ${FAILOVERS}`,
+    runStep(project, MINUTES.failover, envFieldsOf(project, envFiles)),
+    `exec faultline run ${FAILOVER_SCENARIOS[level].join(" ")} --failovers ${FAILOVERS}`,
     flags.map(literal).map(quoted).join(" "),
     `--out ${root}results/failover ${REPORTERS}`,
     baselineFlag(project, "results/base"),
@@ -219,9 +254,15 @@ export function guestWorkflow(
 # A pull request is compared with its base branch. The nightly run keeps that baseline from expiring.
 ${headOf(name, "32 2 * * *")}
   failover:
-    timeout-minutes: 90
+    timeout-minutes: ${MINUTES.failover + MINUTES.others}
 ${jobOf(project, "failover-report", steps)}`;
   return { [`${root}${FOLDER}/${name}.yml`]: text };
+}
+
+/** The field of a step in the project's folder with which Compose reads these files. */
+export function envFieldsOf(project: Project, envFiles: readonly string[] = []): readonly string[] {
+  const paths = envFiles.map((path) => pathFrom(project.folder, path)).join(",");
+  return paths === "" ? [] : [`env: { COMPOSE_ENV_FILES: ${JSON.stringify(paths)} }`];
 }
 
 function jobOf(project: Project, artifact: string, steps: readonly string[]): string {
@@ -232,7 +273,7 @@ function jobOf(project: Project, artifact: string, steps: readonly string[]): st
       - uses: actions/setup-node@v5
         with: { node-version: 24, package-manager-cache: false }
       ${[installStep(project), ...steps].join("\n      ")}
-      - if: \${{ !cancelled() }}
+      - if: always()
         uses: actions/upload-artifact@v6
         with:
           name: ${artifact}
@@ -266,9 +307,10 @@ function addingTap(project: Project): readonly string[] {
 }
 
 /** The start of a step that runs a command in this folder. */
-function stepIn({ repository }: Project, folder: string): string {
+function stepIn({ repository }: Project, folder: string, fields: readonly string[] = []): string {
   const path = pathFrom(repository, folder);
-  return path === "" ? "- run:" : `- working-directory: ${JSON.stringify(path)}${FIELD}run:`;
+  const place = path === "" ? [] : [`working-directory: ${JSON.stringify(path)}`];
+  return `- ${[...place, ...fields, "run:"].join(FIELD)}`;
 }
 
 /** Keeps the workflows and caches of a monorepo's packages apart. */

@@ -140,7 +140,7 @@ function problemsOfAddress(guest: ComposeGuest, forwards: readonly Forward[]): r
     Object.values(settings.networks).some((network) => network?.ipv4_address !== undefined),
   );
   const ofFixed = (guest.members.length === 1 ? [] : fixed).map(({ name }) => ({
-    text: `${name} has ipv4_address, but members get their addresses from the guest. Call it by name`,
+    text: `${name} has ipv4_address, but members get their addresses from the guest. Remove that, and call it by name`,
     remove: name,
   }));
   return [...ofPorts, ...ofFixed];

@@ -1,6 +1,7 @@
 /** Chooses the members of a compose guest: the services that run on the pair. */
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { Config, ServiceConfig } from "../../../docker/file/deployment.ts";
+import { isApplication, keepsData } from "../../../docker/file/kinds.ts";
 import { withLodgers, withoutIdle } from "../../../docker/file/left-out.ts";
 import { refusedServicesOf } from "../../../docker/file/refusals.ts";
 import { nodesOf, type StackNode } from "../../../docker/file/stack.ts";
@@ -160,12 +161,23 @@ function otherChoices(guest: Refused, problems: readonly Problem[]): readonly st
   if (kept.length === 0 || added.length + removed.length === 0) return [];
   const leaving = (names: readonly string[]): string =>
     `--without ${[...new Set([...leftOut, ...names])].join(",")}`;
-  if (guest.listed.length === 0) return [`If the test can do without: ${leaving(removed)}`];
-  const other = guestNameIn(guest.cwd, { ...guest, listed: [...new Set([...kept, ...added])] });
+  const nodes = nodesOf(config);
+  const hasApplication = (names: readonly string[]): boolean =>
+    names.some((name) => isApplication(name, nodes));
+  const isWhole = guest.listed.length === 0;
+  if (isWhole && !hasApplication(removed))
+    return [`If the test can do without: ${leaving(removed)}`];
+  // The application stays outside the guest, and with it all that may call it.
+  const stores = nodes.filter(keepsData).map(({ service }) => service);
+  const chosen = isWhole ? kept.filter((name) => stores.includes(name)) : [...kept, ...added];
   // A run would refuse these outside the guest too.
   const unfit = guest.isIsolated
     ? refusedServicesOf(config).filter((it) => removed.includes(it))
     : [];
+  if (chosen.length === 0 || hasApplication(unfit)) return [];
+  const other = guestNameIn(guest.cwd, { ...guest, listed: [...new Set(chosen)] });
   const rest = unfit.length === 0 ? "" : ` ${leaving(unfit)}`;
-  return [`Or protect other services: --guest ${quoted(other)}${rest}`];
+  return [
+    `Or protect ${isWhole ? "only its data" : "other services"}: --guest ${quoted(other)}${rest}`,
+  ];
 }

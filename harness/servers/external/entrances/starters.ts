@@ -90,10 +90,15 @@ export async function entrancesOf(
       .map((port, index, all) => {
         const [best = port] = all;
         const isAlike = isAsLikely(port, best);
-        return { ...entranceAt(node, port), isTied: index === 0 ? rivals.includes(node) : isAlike };
+        const isTied = index === 0 ? rivals.includes(node) : isAlike;
+        return { entrance: { ...entranceAt(node, port), isTied }, isHttp: port.isHttp };
       });
   });
-  const lists = (await Promise.all(found)).filter((list) => list.length > 0);
+  // A port that is only open may speak any protocol, so a service with a sign of HTTP comes first.
+  const lists = (await Promise.all(found))
+    .filter((list) => list.length > 0)
+    .sort((one, other) => Number(other[0]?.isHttp) - Number(one[0]?.isHttp))
+    .map((list) => list.map(({ entrance }) => entrance));
   const [first = [], ...others] = lists;
   const untied = (list: readonly Entrance[]): readonly Entrance[] =>
     list.slice(1).map((it) => ({ ...it, isTied: false }));

@@ -1,7 +1,7 @@
 /** Where the files of a compose guest's members live. */
 import { join } from "node:path";
 import t from "tap";
-import { notesOn } from "../../../../chaos/cli/start/init/protect.ts";
+import { warningsOn } from "../../../../chaos/cli/start/init/guest-notes.ts";
 import { mountsOf, problemsOfMounts } from "../../../../harness/guests/compose/plan/mounts.ts";
 import { volumesOf } from "../../../../harness/guests/compose/plan/volumes.ts";
 import { resolveIn } from "../../../../harness/guests/compose/prepare/member.ts";
@@ -94,7 +94,9 @@ await t.test("a bind mount is replaced, overlaid, copied or only read", async (t
   );
 
   const beside = (source: string) =>
-    notesOn(single(bind("full", "/www"), POSTGRES, { web: bind(source, "/") }, folder)[1]).join();
+    warningsOn(
+      single(bind("full", "/www"), POSTGRES, { web: bind(source, "/") }, folder)[1],
+    ).join();
   t.match(beside("full/inner"), "web will not see what db writes to ./full");
   t.notMatch(beside("empty"), "will not see");
   const services = {
@@ -117,7 +119,7 @@ await t.test("a bind mount is replaced, overlaid, copied or only read", async (t
     "members see each other's changes, and an application keeps the user's files",
   );
   const notes = (db: object): string =>
-    notesOn(single(db, { ...POSTGRES, ExposedPorts: ["7001"] })[1]).join(" ");
+    warningsOn(single(db, { ...POSTGRES, ExposedPorts: ["7001"] })[1]).join(" ");
   t.match(notes(bind("full", "/data/certs")), "without your files: /data/certs.");
   t.notMatch(notes(bind("full", "/data/certs", { read_only: true })), "/data/certs");
   t.match(

@@ -33,16 +33,18 @@ function modelOf(cwd: string, file = "compose.yml", env = {}) {
 }
 
 /** Runs `init`, and reads the files of its `export` as `docker compose up` would. */
-async function init(cwd: string, flags = "--guest ./compose.yml") {
+async function init(cwd: string, flags = "--guest ./compose.yml", variables = {}) {
   const { out, err } = await inProject(cwd, `init ${flags}`);
   const [list] = /(?<=COMPOSE_FILE=)\S+/.exec(out) ?? [];
   if (list === undefined) throw new Error(err);
   const files = list.split(":").map((file) => join(cwd, file));
   const compose = await findComposeProgram(process.env);
-  const { services } = await readConfig(compose, files, { env: process.env, redact: String });
+  const env = { ...process.env, ...variables };
+  const { services } = await readConfig(compose, files, { env, redact: String });
   const generated = readFileSync(join(cwd, "faultline.yml"), "utf8");
   const workflow = readFileSync(join(cwd, ".github/workflows/faultline-failover.yml"), "utf8");
-  return { out: out.replaceAll(/\s+/g, " "), services, generated, workflow };
+  const lines = out.trimEnd().split("\n").length;
+  return { out: out.replaceAll(/\s+/g, " "), lines, services, generated, workflow };
 }
 
 await t.test("COMPOSE_FILE chooses the files, if it has the named one", options, async (t) => {
@@ -75,7 +77,7 @@ await t.test("what the workflow would lack is named", options, async (t) => {
     "times.yml": "services: { controller: { environment: { A: a } } }",
   });
   for (const guest of ["./own/compose.yml", "./own/compose.yml,./own/compose.yml.local"]) {
-    const { out } = await inProject(cwd, `init --guest ${guest}`);
+    const { out } = await inProject(cwd, `init --guest ${guest} --verbose`);
     t.match(
       out.replaceAll(/\s+/g, " "),
       /cache, db will run.*follow faultline.yml: times.yml.*another stack.*there db from.*faultline.yml:times.yml/,
@@ -91,7 +93,7 @@ await t.test("only active services count, and an optional one may be off", optio
   app: { ${APP}, profiles: [web], depends_on: { seed: { condition: service_started, required: false } } }
   seed: { image: shop, profiles: [demo], env_file: absent.env, depends_on: [db] }`,
   });
-  const { out, services } = await init(cwd, "--guest ./compose.yml --without seed");
+  const { out, services } = await init(cwd, "--guest ./compose.yml --without seed --verbose");
   t.match(out, /app, db will run.*localhost:8080.*profiles are off: seed/);
   t.notOk(services["host-a"]?.depends_on["seed"]);
   writeFileSync(join(cwd, ".env"), "");
@@ -163,7 +165,7 @@ await t.test("shared memory is a tmpfs, and UDP beside TCP is dropped", options,
   db: { image: postgres:18, volumes: [/dev/shm:/dev/shm, /dev/shm/both:/both] }
   web: { image: shop, ports: [443:443, 443:443/udp], volumes: [/dev/shm:/dev/shm, /dev/shm/both:/in] }`,
   });
-  const { out, services, generated } = await init(cwd);
+  const { out, services, generated } = await init(cwd, "--guest ./compose.yml --verbose");
   t.match(out, "will not apply: port 443/udp");
   t.notMatch(out, "will refuse");
   t.notMatch(services["switch-a"]?.ports.map(({ protocol }) => protocol).join(), "udp");
@@ -194,7 +196,7 @@ services:
 
 await t.test("a web server with HTTP and HTTPS needs no option", options, async (t) => {
   const cwd = project({ "compose.yml": "services: { web: { image: shop, ports: [443, 80] } }" });
-  t.match((await init(cwd)).out, "Client: tcp://vm:80.");
+  t.match((await init(cwd, "--guest ./compose.yml --verbose")).out, "Client: tcp://vm:80.");
 });
 
 await t.test("the workflow leaves out what a run refuses", options, async (t) => {
@@ -212,4 +214,57 @@ await t.test("the workflow leaves out what a run refuses", options, async (t) =>
   t.match(some.workflow, "--without updater");
   t.match(some.out, "A run cannot isolate updater");
   t.equal(some.services["updater"]?.scale, undefined, "the live cluster keeps it");
+});
+
+await t.test("an unset variable is named, and --env-file sets it", options, async (t) => {
+  const cwd = project({
+    "compose.yml": `services:
+  db: { image: postgres:18, environment: { POSTGRES_PASSWORD: $DB_PASSWORD, A: "\${A:-a}" } }
+  app: { ${APP} }`,
+    "ci/settings.env": "DB_PASSWORD=Zq-main-7",
+  });
+  const given = await init(cwd, "--guest ./compose.yml --env-file ci/settings.env");
+  t.notMatch(given.out, /Not set|workflow lacks/);
+  t.match(given.out, "export COMPOSE_ENV_FILES=ci/settings.env");
+  t.match(given.workflow, 'env: { COMPOSE_ENV_FILES: "ci/settings.env" }');
+  t.match(
+    given.generated,
+    "again: faultline init --guest ./compose.yml --env-file ./ci/settings.env",
+  );
+  t.match((await init(cwd)).out, "Not set, and so empty: DB_PASSWORD. ");
+  t.match((await inProject(cwd, "init --system ./compose.yml")).out, "empty: DB_PASSWORD.");
+  process.env["COMPOSE_ENV_FILES"] = join(cwd, "ci/settings.env");
+  t.teardown(() => void delete process.env["COMPOSE_ENV_FILES"]);
+  t.match((await init(cwd)).out, "would get other values of DB_PASSWORD.");
+});
+
+await t.test("the output has 20 lines at most, and --verbose the rest", options, async (t) => {
+  const workers = Array.from("abcdefgh").map((name) => `${name}: { image: x, mem_limit: 1g }`);
+  const cwd = project({
+    "compose.yml": `services: { ${DB}, app: { ${APP} }, ${workers.join(", ")} }`,
+  });
+  const brief = await init(cwd);
+  t.ok(brief.lines <= 20, `${brief.lines} lines`);
+  t.match(
+    brief.out,
+    /amount to root.*FILL_IN.*For \d+ more warnings and \d+ details, add --verbose/,
+  );
+  const { out } = await init(cwd, "--guest ./compose.yml --verbose");
+  t.match(out, /settings of h will not apply.*SYS_ADMIN.*kill host-a/);
+});
+
+await t.test("no hint and no workflow leaves the application out", options, async (t) => {
+  const stack = (app: string) => ({
+    "compose.yml": `networks: { default: { ipam: { config: [{ subnet: 172.29.0.0/16 }] } } }
+services: { ${DB}, app: { ${APP}, depends_on: [db], ${app} } }`,
+  });
+  const fixed = project(stack("networks: { default: { ipv4_address: 172.29.0.42 } }"));
+  const { err } = await inProject(fixed, "init --guest ./compose.yml");
+  t.match(err, "--guest './compose.yml#db'");
+  t.notMatch(err, "--without");
+  const privileged = project(stack("privileged: true"));
+  t.notMatch((await inProject(privileged, "init --system ./compose.yml")).err, "--without");
+  const { out, workflow } = await init(privileged, "--guest ./compose.yml#db");
+  t.notMatch(workflow, "--without");
+  t.match(out, "a run and the workflow will refuse this stack");
 });
