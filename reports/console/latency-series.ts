@@ -12,6 +12,8 @@ import { CHART_SECONDS, type ChartView, type LatencyPoint } from "./view.ts";
 export const PROBE_PERIOD_MS = 10;
 /** The probe skips periods while it waits for a reply, for at most this long. */
 export const PROBE_OVERDUE_MS = 100;
+/** The seconds between two points of the chart. */
+const POINT = 0.25;
 /** A gap is attributed to a fault if it starts within this many seconds of the injection. */
 const ATTRIBUTION = 1;
 /** Without a fault or a failed write, a gap shorter than this many seconds is only latency. */
@@ -108,6 +110,14 @@ export class LatencySeries {
       points: this.#points,
       facts: [this.#downtimeFact(now, recorded), this.#latencyFact(now)],
     };
+  }
+
+  /** Adds the points of a time in which no page has called `advance`. */
+  catchUp(now: number): void {
+    const from = Math.max(this.#points.at(-1)?.to ?? this.#startedAt, now - CHART_SECONDS);
+    // Older replies have left the chart.
+    if (from === now - CHART_SECONDS) this.#latencies = [];
+    for (let to = from + POINT; to < now; to += POINT) this.advance(to, []);
   }
 
   #consider(gap: Gap, faults: readonly FaultSpan[]): void {

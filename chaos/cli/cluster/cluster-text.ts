@@ -6,11 +6,12 @@
 import { clientCommandOf, type GuestDefinition } from "../../../harness/guests/guest.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
 import type { DrStatus } from "../../../harness/record/dr.ts";
+import { KM_PER_MILE } from "../../../harness/record/fibre.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { factText } from "../../../reports/model/fact.ts";
-import { clipped } from "../../../reports/model/format.ts";
+import { clipped, ms, whole } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import type { FaultView } from "../../run/steps/by-hand.ts";
 import { AlertNews } from "../../uses/cluster/alerts/news.ts";
@@ -204,6 +205,7 @@ export function statusLines(
     head,
     ...hosts,
     ...others,
+    ...distanceLines(status),
     ...applicationLines(status, screen),
     ...drLines(status.dr),
     ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
@@ -250,6 +252,13 @@ function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus)
   const power = status.vms?.[0]?.power?.state;
   if (power !== undefined) return power === "off" ? ", its VM is powered off" : ", its VM reboots";
   return suspended ? ", its VM is suspended" : ", runs the VM";
+}
+
+function distanceLines({ distance }: ClusterStatus): readonly string[] {
+  if (distance === undefined) return [];
+  const { miles, rttMs, unit } = distance;
+  const length = whole(unit === "km" ? miles * KM_PER_MILE : miles);
+  return [`  distance    ${length} ${unit} between the sites, ${ms(rttMs)} round trip`];
 }
 
 function applicationLines(status: ClusterStatus, screen: Screen): readonly string[] {

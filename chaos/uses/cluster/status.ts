@@ -2,9 +2,11 @@
  * Computes what `faultline status` and the web console show, from the rig: the harness's handle on
  * the running cluster. A host's `derived` is the state that it last reported.
  */
+import { usesRealSites } from "../../../harness/record/beds.ts";
 import { vmName } from "../../../harness/record/by-vm.ts";
 import { RECOVERY_HOST, RECOVERY_SOURCE } from "../../../harness/record/dr.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
+import { milesOfRtt } from "../../../harness/record/fibre.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { onVm, vmsOfRig } from "../../../harness/vm/vm-view.ts";
@@ -14,6 +16,7 @@ import { alertsOf } from "./alerts/alerts.ts";
 import { redundancyOf, withReplies } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
+import { distanceNow } from "./distance.ts";
 import { guestPowerOf } from "./guest-power.ts";
 import { withMembers } from "./members.ts";
 
@@ -25,9 +28,17 @@ export function statusOf(context: LiveContext): ClusterStatus {
     .map((vm) => withReplies(vm, incidents.silentSites(vm.vm), incidents.whyUnchecked(vm.vm)))
     .map((vm) => withMembers(vm, rig, reported.dr));
   const application = incidents.application();
-  const status = { ...reported, vms, ...(application && { application }) };
+  const status = { ...reported, vms, ...(application && { application }), ...distanceOf(context) };
   const alerts = alertsOf(status, context);
   return { ...status, alerts, incidents: incidents.list() };
+}
+
+/** Real sites have a round trip, but no known distance. */
+function distanceOf(context: LiveContext): Pick<ClusterStatus, "distance"> {
+  const now = usesRealSites(context.rig.bed) ? null : distanceNow(context);
+  if (now === null || now.rttMs === 0) return {};
+  const { rttMs, routeFactor, unit } = now;
+  return { distance: { miles: Number(milesOfRtt(rttMs, routeFactor).toFixed(1)), rttMs, unit } };
 }
 
 /** What the hosts report: the status without the probe's findings, alerts and incidents. */

@@ -29,7 +29,6 @@ import type { LiveContext } from "../context.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import { WRITE_PACE } from "../incidents/pace.ts";
-import type { WatchListener } from "../incidents/watch.ts";
 
 /** In a key-value guest the keys expire, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
@@ -47,7 +46,10 @@ export interface ChartSource {
   stop(): void;
 }
 
-/** Charts the writes that the cluster sends anyway, so that an open page adds none. */
+/**
+ * Charts the writes that the cluster sends anyway, so that an open page adds none. It also records
+ * them while no page is open, so a new page has the last minute.
+ */
 export function applicationSource(
   { incidents, rig }: LiveContext,
   { vm, vms = [], application }: ClusterStatus,
@@ -55,21 +57,26 @@ export function applicationSource(
   if (application?.writes === undefined) return undefined;
   const { site } = application;
   const series = new LatencySeries("request", WRITE_PACE.slowMs);
-  const listener: WatchListener = {
+  let isShown = false;
+  series.restart(seconds(rig.now()));
+  incidents.listeners.add({
     acknowledged(latencyMs) {
       const now = seconds(rig.now());
+      if (!isShown) series.catchUp(now);
       series.acknowledge(now - latencyMs / 1_000, now);
     },
-  };
+  });
   return {
     name: `the application at site ${site}`,
     series,
     target: { vm: vms[0]?.vm ?? vm, site },
     start() {
-      if (!incidents.listeners.has(listener)) series.restart(seconds(rig.now()));
-      incidents.listeners.add(listener);
+      if (!isShown) series.catchUp(seconds(rig.now()));
+      isShown = true;
     },
-    stop: () => void incidents.listeners.delete(listener),
+    stop() {
+      isShown = false;
+    },
   };
 }
 

@@ -111,6 +111,12 @@ export interface ClusterStatus {
   readonly vms?: readonly VmStatus[];
   /** Present if the guest is a compose service, or has a request file. */
   readonly application?: ApplicationStatus;
+  /** Present if the links add a distance between two sites. `unit` is the user's. */
+  readonly distance?: {
+    readonly miles: number;
+    readonly rttMs: number;
+    readonly unit: "mi" | "km";
+  };
   readonly proxy: string;
   /** Microseconds since the cluster began starting. */
   readonly now: Micros;

@@ -3,7 +3,13 @@
  * downtime without overloading it. Time is simulated.
  */
 import t from "tap";
-import { LatencyProbe } from "../../../../../chaos/uses/cluster/console/latency-probe.ts";
+import {
+  applicationSource,
+  LatencyProbe,
+} from "../../../../../chaos/uses/cluster/console/latency-probe.ts";
+import type { LiveContext } from "../../../../../chaos/uses/cluster/context.ts";
+import type { ClusterStatus } from "../../../../../chaos/uses/cluster/control/control.ts";
+import type { WatchListener } from "../../../../../chaos/uses/cluster/incidents/watch.ts";
 import { createClock } from "../../../../../harness/bed/sim/clock.ts";
 
 /** Returns when the write is answered, in milliseconds, or null if it never is. */
@@ -49,4 +55,20 @@ await t.test("a distant server with row locks", async (t) => {
 await t.test("requests that are never answered do not hide the recovery", async (t) => {
   const { downtime } = watch((_key, now) => (now > 1_000 && now < 4_000 ? null : now + 1));
   t.match(downtime, /^3,0\d\d ms/);
+});
+
+await t.test("a new page has the application's last minute, with its outage", async (t) => {
+  let now = 0;
+  const listeners = new Set<WatchListener>();
+  const context = { incidents: { listeners }, rig: { now: () => 1e6 * now } } as LiveContext;
+  const status = { vm: "vm1", application: { site: "a", writes: "serving" } } as ClusterStatus;
+  const source = applicationSource(context, status);
+  for (now = 1; now <= 100; now += 1)
+    if (now <= 80 || now >= 85) for (const listener of listeners) listener.acknowledged?.(7);
+  now = 100.5;
+  source?.start();
+  const { points = [] } = source?.series.advance(now, []) ?? {};
+  const at = (time: number) => points.find(({ to }) => to >= time)?.writeP50Ms?.toFixed(0);
+  t.ok(Number(points[0]?.to) < 41, "it starts a minute ago");
+  t.same([45, 79.5, 83, 86, 100].map(at), ["7", "7", undefined, "7", "7"]);
 });
