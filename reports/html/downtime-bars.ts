@@ -1,4 +1,5 @@
 /** The overview's chart: each case's downtime, with the protection levels side by side. */
+import { overloadNotes } from "../model/conclusion.ts";
 import { whole } from "../model/format.ts";
 import { largest } from "../model/lists.ts";
 import type { Matrix, MatrixCell, MatrixRow } from "../model/matrix.ts";
@@ -50,6 +51,7 @@ export function downtimeBars(matrix: Matrix): Content {
   return section(
     "Downtime",
     legend(entries),
+    overloadNotes(cells.flatMap((cell) => cell.runs)).map(note),
     rows.map((row) => html`<div class="bars">${row.cells.map(bar)}</div>`),
     others > 0 && note(`The table has ${whole(others)} more.`),
   );

@@ -7,7 +7,7 @@ import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-repla
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { ReportedRun } from "./details.ts";
 import { isEmulated } from "./experiment.ts";
-import { figuresOf } from "./figures.ts";
+import { figuresOf, hasCaveat } from "./figures.ts";
 import { counted, formatMs, whole } from "./format.ts";
 import { known, largest, sum } from "./lists.ts";
 import type { Matrix, MatrixCell } from "./matrix.ts";
@@ -22,10 +22,20 @@ interface Findings {
   readonly failedTests: number;
 }
 
-/** Two sentences: the result with the safety of the data, and the downtime at each level. */
+/** The result with the safety of the data, and the downtime at each level. */
 export function conclusionOf(matrix: Matrix, findings: Findings): string {
   const runs = matrix.rows.flatMap(({ cells }) => cells.flatMap((cell) => cell.runs));
-  return `${resultOf(runs, findings)}; ${safetyOf(runs)}. ${downtimeOf(matrix, runs)}.`;
+  const result = `${resultOf(runs, findings)}; ${safetyOf(runs)}. ${downtimeOf(matrix, runs)}.`;
+  return [result, ...overloadNotes(runs)].join(" ");
+}
+
+/** Such times can put the levels in the wrong order. */
+export function overloadNotes(runs: readonly VerdictDocument[]): readonly string[] {
+  const { length } = runs.filter((run) => hasCaveat(figuresOf(run), "overloaded machine"));
+  if (length === 0) return [];
+  const share =
+    length === runs.length ? "" : ` in ${whole(length)} of ${counted(runs.length, "run")}`;
+  return [`The machine was overloaded${share}, so these times may be too high.`];
 }
 
 function resultOf(runs: readonly VerdictDocument[], findings: Findings): string {

@@ -95,3 +95,14 @@ await t.test("a histogram is drawn only for downtimes that differ", async (t) =>
   t.notMatch(overviewOf(entry(300), entry(301)), "<svg");
   t.match(overviewOf(entry(300), entry(900)), "<svg");
 });
+
+await t.test("the headline and the chart say that the machine was overloaded", async (t) => {
+  const opening = (more: object) =>
+    overviewOf(entry(290), entry(470, { level: 3, ...more })).split("<h2>Results")[0];
+  const note = "The machine was overloaded in 1 of 2 runs";
+  t.match(
+    opening({ overload: "busy" }),
+    RegExp(`class="conclusion"[^<]*${note}.*${note}.*"bars"`, "s"),
+  );
+  t.notMatch(opening({}), "overloaded");
+});
