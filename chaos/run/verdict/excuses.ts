@@ -203,7 +203,7 @@ export const EXCUSE_TABLE: readonly Row[] = [
   },
   {
     cause: "overrun",
-    meaning: "An emulated VM answered every write, but too slowly for the rate",
+    meaning: "A busy emulated VM answered every write, but too slowly for the rate",
     todo: "Use the `--rate` that it names",
     concerns: RECOVERY,
     checks: ["steadiness"],

@@ -69,7 +69,6 @@ function totalOf(pieces: readonly Stretch[]): Micros {
  * under half of them, the VM idled while requests waited, and its load was only background work.
  */
 export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
-  if (!record.setup.isEmulated) return [];
   const waits = waitsIn(record.lines);
   // Each reply waits so long for the standby on any server.
   const roundTripUs = 2_000 * record.plan.topology.linkDelayMs;
@@ -90,7 +89,6 @@ export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stret
 
 /** The wait of each operation that failed because the VM had fallen behind. */
 export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly Stretch[] {
-  if (!record.setup.isEmulated) return [];
   const { lines } = record;
   const waits = waitsIn(lines);
   const served = waits.filter(({ error }) => error === undefined);
@@ -127,11 +125,14 @@ export function backlogFailuresIn(record: TimedRecord, of: SpansOf): readonly St
 }
 
 /**
- * The end of a run in which the application answered every write, but too slowly for the timetable.
- * The probe then skips slots, and cannot tell what more open writes would have got. The detail is a
- * rate that leaves the application room.
+ * The end of a run in which the application answered every write, but too slowly for the timetable,
+ * in a VM that was busy for most of that time. The probe then skips slots, and cannot tell what more
+ * open writes would have got. The detail is a rate that leaves the application room.
  */
-export function overrunIn({ operations = [], watchedTo }: TimedRecord): readonly Stretch[] {
+export function overrunIn(
+  { operations = [], watchedTo }: TimedRecord,
+  of: SpansOf,
+): readonly Stretch[] {
   const last = operations
     .filter(({ role, invokedAt }) => role === "probe" && invokedAt <= (watchedTo ?? 0))
     .slice(-LAST_WRITES);
@@ -140,6 +141,7 @@ export function overrunIn({ operations = [], watchedTo }: TimedRecord): readonly
   );
   if (last[0] === undefined || ends.length < LAST_WRITES) return [];
   const period = { from: sentAtOf(last[0]), to: Math.max(...ends) };
+  if (2 * totalOf(within(of("emulation"), period)) < lengthOf(period)) return [];
   const halfRate = (1_000_000 * LAST_WRITES) / lengthOf(period) / 2;
   const rate = halfRate < 1 ? Math.max(1, Math.floor(10 * halfRate)) / 10 : Math.floor(halfRate);
   return [{ ...period, detail: String(rate) }];

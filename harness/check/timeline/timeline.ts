@@ -9,7 +9,7 @@ import { failoversIn, guestSpansIn } from "./guest-time.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
 
 /** The harness also owns the machine and the links that it runs on. */
-export type Owner = "application" | "pair" | "harness" | "emulator";
+type Owner = "application" | "pair" | "harness" | "emulator";
 
 const CAUSES = {
   failover: { owner: "pair", find: ({ events }) => failoversIn(events) },
@@ -51,7 +51,6 @@ export type Cause = keyof typeof CAUSES;
 
 export interface Span extends Stretch {
   readonly cause: Cause;
-  readonly owner: Owner;
 }
 
 /** The spans of a cause. Each is found once, when it is first asked for. */
@@ -61,7 +60,9 @@ export function timelineOf(record: TimedRecord): Timeline {
   const found = new Map<Cause, readonly Span[]>();
   return function timeline(cause: Cause): readonly Span[] {
     const { owner, find }: Finder = CAUSES[cause];
-    const spans = found.get(cause) ?? find(record, timeline).map((it) => ({ ...it, cause, owner }));
+    // Under KVM, and at Level 2, a slow guest is as slow as on a real server.
+    if (owner === "emulator" && !record.setup.isEmulated) return [];
+    const spans = found.get(cause) ?? find(record, timeline).map((it) => ({ ...it, cause }));
     found.set(cause, spans);
     return spans;
   };

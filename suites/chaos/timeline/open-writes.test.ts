@@ -7,7 +7,7 @@ import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 import type { Ending } from "../../../harness/rig/connection.ts";
 import { createRecorder } from "../../../harness/workload/history/recorder.ts";
 import { probeWrite, startProbe } from "../../../harness/workload/probe/probe.ts";
-import { settled } from "../quick/verdict/settled.ts";
+import { recordWith, settled } from "../quick/verdict/settled.ts";
 import { virtualClock } from "./model-application.ts";
 
 const PERIOD_US = 250_000;
@@ -72,7 +72,7 @@ async function runWith(model: Model, openMax?: number) {
   const options = { convergedAt: END_US, probePeriodUs: PERIOD_US };
   const { recovery, availability } = checkRecovery({ lines, operations, events }, options);
   const downtimeMs = Number(recovery[0]?.measuredMs);
-  return { isSteady, operations, downtimeMs, availability, ...recorder.counts() };
+  return { isSteady, lines, operations, downtimeMs, availability, ...recorder.counts() };
 }
 
 function faultAt(at: number): RunEvent[] {
@@ -100,12 +100,24 @@ await t.test("a slower link builds no queue, and a held slot's wait counts", asy
   t.ok((await runWith(slowedTo(200_000), 1)).isSteady, "unless it sustains the rate");
 });
 
-await t.test("only an application that answers every write is told a lower rate", async (t) => {
+await t.test("only a busy emulator that answers every write is told a lower rate", async (t) => {
   const unsteady = { name: "convergence", verdict: "fail", why: "", part: "steadiness" } as const;
-  const resultOf = async (model: Model) => {
-    const { operations } = await runWith(model, 1);
-    return settled([unsteady], { operations, watchedTo: END_US })[0];
+  const resultOf = async (model: Model, { busyShare = 1, isEmulated = true } = {}) => {
+    const { operations, lines } = await runWith(model, 1);
+    const ofHost = (at: number, what: string, fields = {}) =>
+      ({ at, source: "host a", what, ...fields }) as RunEvent;
+    const events = [
+      { ...ofHost(0, "guest", { isCheckpointed: true }), source: "harness" },
+      { ...ofHost(0, "announce", { state: "accepted", host: "a" }), source: "switch s1" },
+      ofHost(0, "vm", { state: "announced", boot: "first" }),
+      ...Array.from({ length: 22 }, (_, index) => ofHost(index * 2e6, "guest-load", { busyShare })),
+    ];
+    const setup = { ...recordWith({}).setup, isEmulated };
+    return settled([unsteady], { operations, lines, events, setup, watchedTo: END_US })[0];
   };
+  const slow = slowedTo(600_000);
+  t.match(await resultOf(slow, { busyShare: 0.02 }), { verdict: "fail" }, "an idle VM");
+  t.match(await resultOf(slow, { isEmulated: false }), { verdict: "fail" }, "under KVM");
   t.match(await resultOf(slowedTo(600_000)), {
     verdict: "unknown",
     why: /did not catch up with the load\. Try --rate 0\.8$/,
