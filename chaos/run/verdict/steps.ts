@@ -22,7 +22,8 @@ import { TO_HIT_A_RESYNC } from "./expectations.ts";
 export function checkFaults({ plan, setup, injected, missed, events, vm }: Evidence): CheckResult {
   const name = "faults";
   const early = eventsNamed(events, "not-redundant").at(0);
-  if (early !== undefined) {
+  // The event only says that no step ran, which a missed trigger explains too.
+  if (early !== undefined && missed === null) {
     const why = `none injected: the cluster lost redundancy before the first fault (${early.hosts})`;
     return { name, verdict: "unknown", why };
   }
