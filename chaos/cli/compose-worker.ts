@@ -12,6 +12,7 @@ import { STATE, volumeOf } from "../../harness/bed/compose/layout.ts";
 import { packFiles } from "../../harness/bed/compose/packed-files.ts";
 import { connectRpc } from "../../harness/bed/compose/rpc.ts";
 import { pause } from "../../harness/bed/process/deadline.ts";
+import { faultsOf } from "../../harness/check/shared/events.ts";
 import { loadGuest } from "../../harness/guests/registry.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Address } from "../../harness/rig/connection.ts";
@@ -152,7 +153,10 @@ const calls: WorkerCalls<PointJob, PointResult> = {
     await loadWorkload(workload, "/");
   },
   accepts,
+  reportStart: (start) => running?.report("started", start),
   reportExit(exit, lines) {
+    const isJob = exit.status === 0 && exit.isCrash !== true;
+    if (isJob && faultsOf(running?.events() ?? []).length === 0) return;
     for (const line of lines) running?.report("log", { process: exit.process, line });
     running?.report("exit", exit);
   },

@@ -11,6 +11,7 @@ import { rmSync } from "node:fs";
 import { isNative } from "../../harness/guests/guest.ts";
 import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
+import { eventsNamed } from "../../harness/record/events.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -27,7 +28,7 @@ import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { takeBaseline } from "./steps/baseline.ts";
 import { describeHosts } from "./steps/converge.ts";
-import { awaitMembers, writeBack } from "./steps/guest-up.ts";
+import { awaitApplication, awaitMembers, writeBack } from "./steps/guest-up.ts";
 import { Injections } from "./steps/injections.ts";
 import { awaitRecovery, withObservedDeadline } from "./steps/recovery.ts";
 import { rehearseCrowd } from "./steps/series.ts";
@@ -153,7 +154,11 @@ export class RunSession {
     const hasFaultPhase = plan.swarm || plan.steps.length === 0 || injections.all.length > 0;
     if (!hasFaultPhase) {
       rig.report("not-redundant", { hosts: describeHosts(rig) });
-      onProgress("no fault injected: the cluster is not redundant");
+      const isMissed = eventsNamed(rig.events(), "not-reached").length > 0;
+      const why = isMissed
+        ? "the first step's trigger did not occur"
+        : "the cluster is not redundant";
+      onProgress(`no fault injected: ${why}`);
     }
     const run = { rig, plan, injections, workload: this.#workload, onProgress };
     const hasConverged = hasFaultPhase && (await awaitRecovery(run));
@@ -200,6 +205,7 @@ export class RunSession {
     }
     // A heal may have booted the guest, and a member may have exited meanwhile.
     if (hasFaultPhase) await awaitMembers(this);
+    if (hasFaultPhase) await awaitApplication(this);
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
     if (rig.examine !== undefined) onProgress("comparing the copies");

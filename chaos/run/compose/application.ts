@@ -36,7 +36,7 @@ export interface ApplicationSetup {
 }
 
 type Worker = {
-  readonly [Name in "accepts" | "reportExit"]: (
+  readonly [Name in "accepts" | "reportExit" | "reportStart"]: (
     ...args: Parameters<WorkerCalls[Name]>
   ) => Promise<Awaited<ReturnType<WorkerCalls[Name]>>>;
 };
@@ -48,6 +48,7 @@ export class Application implements StartUp {
   readonly #early: readonly Container[];
   #worker: Worker | null = null;
   #failure: Error | null = null;
+  #reports: Promise<unknown> = Promise.resolve();
 
   constructor(project: RunProject<Stack>, setup: ApplicationSetup) {
     const stack = project.deployment;
@@ -57,8 +58,9 @@ export class Application implements StartUp {
     this.containers = new Containers(
       project,
       {
-        onExit: (exit) => void this.#reportExit(exit).catch(ignore),
-        onStart: ignore,
+        onExit: (exit) => this.#inTurn(() => this.#reportExit(exit)),
+        onStart: (name, life) =>
+          this.#inTurn(() => this.#worker?.reportStart({ process: processOf(name), life })),
         onLog: ignore,
         onBroken: (error) => {
           this.#failure = error;
@@ -107,6 +109,8 @@ export class Application implements StartUp {
     await this.#start(this.late, deadline);
     for (const origin of this.setup.origins) await this.#untilOpen(origin, worker, deadline);
     this.#worker = worker;
+    // Only the worker knows of the faults, so it gets every exit.
+    this.containers.hasFault = true;
     this.containers.begin();
   }
 
@@ -148,11 +152,14 @@ export class Application implements StartUp {
     }
   }
 
+  /** An exit waits for its log, and the next start must not overtake it. */
+  #inTurn(report: () => Promise<void> | undefined): void {
+    this.#reports = this.#reports.then(report).catch(() => undefined);
+  }
+
   async #reportExit(exit: FieldsOf<"exit">): Promise<void> {
     const log = await this.containers.stampedLog(this.containers.of(exit.process).name);
-    // A user's service may be named like a process of the cluster.
-    const isTaken = serviceOf(exit.process) !== exit.process;
-    const process = isTaken ? `service-${exit.process}` : exit.process;
+    const process = processOf(exit.process);
     const lines = log.slice(-LAST_LINES).map(({ text }) => text);
     await this.#worker?.reportExit({ ...exit, process }, lines);
   }
@@ -160,4 +167,9 @@ export class Application implements StartUp {
 
 function namesOf(containers: readonly Container[]): readonly string[] {
   return containers.map(({ node }) => node.name);
+}
+
+/** A user's service may be named like a process of the cluster. */
+function processOf(service: string): string {
+  return serviceOf(service) === service ? service : `service-${service}`;
 }

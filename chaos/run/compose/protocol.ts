@@ -62,6 +62,7 @@ export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   accepts(address: Address): Promise<boolean>;
   /** Records that a service of the application has ended, with the last lines of its log. */
   reportExit(exit: FieldsOf<"exit">, lines: readonly string[]): void;
+  reportStart(start: FieldsOf<"started">): void;
   interrupt(): void;
   record(): readonly PackedFile[];
 }

@@ -6,13 +6,14 @@
 import { guestStarts } from "../../../harness/check/native/guest-starts.ts";
 import {
   awaitsHealth,
+  hasStayedUp,
   isRunning,
-  isUp,
   type Member,
-  STARTED_AFTER_US,
   staysDown,
 } from "../../../harness/check/native/member-states.ts";
 import { MemberWatch } from "../../../harness/check/native/members.ts";
+import { mayStayUp, STAYS_UP_WITHIN_US } from "../../../harness/check/services/restarts.ts";
+import { watchStability } from "../../../harness/check/services/stability.ts";
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
@@ -43,19 +44,33 @@ export async function awaitMembers(run: GuestRun): Promise<void> {
   const { rig } = run;
   if (watchOf(rig).states.latest.length === 0) return;
   if (isServed(rig)) await untilDecided(run);
-  const { source, states } = watchOf(rig);
+  const { source, states, missed } = watchOf(rig);
   const isAlone = states.on(source).length === 1;
   const missing = missingOf(rig);
-  const logs = missing
+  const unquoted = [...missed.values()].filter(({ lines }) => lines.length === 0);
+  const logs = [...missing, ...unquoted]
     .filter(({ startedAt }) => startedAt !== undefined)
     .map(({ name }) => ({ member: name, lines: lastLinesOf(rig, source, isAlone ? null : name) }));
   const outcome = missing.length === 0 ? "up" : "overdue";
   rig.report("members-awaited", { outcome: isServed(rig) ? outcome : "not-served", logs });
-  if (isServed(rig) && hasBootedSinceWriteBack(rig)) await rig.guestCache?.reportLostFiles();
+  if (isServed(rig)) await rig.guestCache?.reportLostFiles();
+}
+
+/** Waits in the same way for the services that Docker runs around the guest. */
+export async function awaitApplication({ rig, plan, onProgress }: GuestRun): Promise<void> {
+  if (eventsNamed(rig.events(), "application").length === 0) return;
+  const crashed = (): readonly (string | undefined)[] =>
+    eventsNamed(rig.events(), "exit").flatMap(({ process, isCrash }) => (isCrash ? process : []));
+  await watchStability(rig, {
+    deadlineMs: plan.deadlineMs,
+    isService: (process) => crashed().includes(process),
+    onWait: (names) =>
+      onProgress(`waiting until these services stay up: ${names.join(", ")}`, true),
+  });
 }
 
 function missingOf(rig: Rig): readonly Member[] {
-  return watchOf(rig).expected.filter((member) => !isUp(member, rig.now()));
+  return watchOf(rig).expected.filter((member) => !hasStayedUp(member, rig.now()));
 }
 
 async function untilDecided({ rig, plan, injections, onProgress }: GuestRun): Promise<void> {
@@ -64,7 +79,7 @@ async function untilDecided({ rig, plan, injections, onProgress }: GuestRun): Pr
     missingOf(rig).flatMap((member) => (mayComeUp(member, rig, deadline) ? member.name : []));
   const isOver = (): boolean => (isServed(rig) ? pending().length === 0 : rig.now() >= deadline);
   if (!isOver()) onProgress(`waiting until these members are up: ${pending().join(", ")}`, true);
-  await injections.waitFor(isOver, Math.max(deadline, rig.now()) + STARTED_AFTER_US);
+  await injections.waitFor(isOver, Math.max(deadline, rig.now()) + STAYS_UP_WITHIN_US);
 }
 
 /** The deadline applies to a member's last start. It may need longer to show that it keeps running. */
@@ -73,7 +88,8 @@ function mayComeUp(member: Member, rig: Rig, deadline: Micros): boolean {
   // A first boot has already allowed for all the retries of a health check.
   if (member.state === "unhealthy" && !watchOf(rig).hasFault) return false;
   if (rig.now() < deadline) return true;
-  return isRunning(member) && !awaitsHealth(member) && (member.startedAt ?? 0) <= deadline;
+  const isStarted = isRunning(member) && !awaitsHealth(member);
+  return mayStayUp({ ...member, isRunning: isStarted }, rig.now(), deadline);
 }
 
 /** The last fault, heal or command, or else the guest's first start. */

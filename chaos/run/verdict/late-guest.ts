@@ -1,4 +1,5 @@
 /** Explains a missed recovery by what a native guest was doing when the wait ended. */
+import { isUp, MemberStates } from "../../../harness/check/native/member-states.ts";
 import { guestHostOf } from "../../../harness/check/shared/events.ts";
 import { counted } from "../../../harness/check/shared/wording.ts";
 import { type GuestState, guestStateAt } from "../../../harness/check/timeline/guest-time.ts";
@@ -13,6 +14,10 @@ export function lateGuestNote(evidence: Evidence): string | undefined {
   const state = guestStateAt(events, watchedTo);
   if (state === undefined) return undefined;
   const { host, phase, since } = state;
+  const looping = loopingIn(events, host, watchedTo);
+  // More time would not help, and the check `members` quotes their logs.
+  if (looping.length > 0)
+    return escapeControls(`${looping.join(", ")} kept exiting on host ${host}`);
   const name = eventsNamed(events, "guest")[0]?.name;
   const span = `${((watchedTo - since) / 1e6).toFixed(1)} s`;
   const serving =
@@ -23,6 +28,13 @@ export function lateGuestNote(evidence: Evidence): string | undefined {
   const finding = escapeControls(`${name} ${doing}${quoteOf(state, events, watchedTo)}`);
   const advice = `To wait longer than ${(plan.deadlineMs + setup.startMs) / 1_000} s, raise --deadline`;
   return `${finding}. ${advice}`;
+}
+
+function loopingIn(events: Evidence["events"], host: string, to: Micros): readonly string[] {
+  const earlier = events.filter(({ at }) => at <= to);
+  const states = earlier.reduce((folded, event) => folded.take(event), new MemberStates());
+  const members = states.on(`host ${host}`);
+  return members.flatMap((member) => (member.exits > 1 && !isUp(member, to) ? member.name : []));
 }
 
 function quoteOf(

@@ -10,6 +10,7 @@ import { checkReplies } from "../../../harness/check/clients/replies.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
+import { checkApplication } from "../../../harness/check/services/stability.ts";
 import { countOperations } from "../../../harness/check/shared/operations.ts";
 import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, RunEvent } from "../../../harness/record/types.ts";
@@ -26,6 +27,7 @@ const REGISTRY: readonly RunChecker<Facts>[] = [
   { name: "selected", isSafety: true, check: checkSelected },
   { name: "violation", check: checkUnselectedViolation },
   { name: "system", isSafety: true, check: ({ ofSystem }) => ofSystem.checks },
+  { name: "application", check: ({ events }) => checkApplication(events) },
   { name: "request-file", isSafety: true, check: checkIds },
   { name: "workload", isSafety: true, check: checkWorkload },
   { name: "custom", check: ({ plan, events }) => customChecksIn(plan, events) },

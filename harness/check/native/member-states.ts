@@ -4,23 +4,24 @@
  */
 import { type EventOf, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
+import {
+  afterExit,
+  hasRelapsedTwice,
+  NO_RESTARTS,
+  type Restarts,
+  STARTED_AFTER_US,
+  staysUpAt,
+} from "../services/restarts.ts";
 import { counted } from "../shared/wording.ts";
-
-/** Docker's rule: a container that has run for this long has started, and its back-off resets. */
-export const STARTED_AFTER_US = 10_000_000;
 
 type Change = EventOf<"guest-member">;
 
 /** A member in one boot. */
-export interface Member {
+export interface Member extends Restarts {
   readonly name: string;
   readonly state: Exclude<Change["state"], "recreated" | "listening">;
   readonly since: Micros;
-  /** Absent until it starts. */
-  readonly startedAt?: Micros;
   readonly exits: number;
-  /** How often it failed after it had run for long enough to count as up. */
-  readonly relapses: number;
   /** Of its last exit. */
   readonly status?: number | undefined;
   /** The member that keeps it `left-down`. */
@@ -45,8 +46,10 @@ const IN_VM = "vm";
 export class MemberStates {
   readonly #bySource = new Map<string, Map<string, Member>>();
   readonly #everHealthy = new Set<string>();
+  /** By member, the life of a relapse that a fault came too soon to see repeated. */
+  readonly #unprovenUs = new Map<string, Micros>();
   #isInVm = false;
-  #hasFault = false;
+  #faultAt: Micros | null = null;
   #isRebooted = false;
 
   /** Those of the last boot on the host that has this event source. */
@@ -61,20 +64,35 @@ export class MemberStates {
 
   take(event: RunEvent): this {
     if (isEvent(event, "guest")) this.#isInVm = event.isCheckpointed === true;
-    this.#hasFault ||= event.what === "fault" || event.what === "operator";
+    if (event.what === "fault" || event.what === "operator") this.#takeFault(event.at);
     if (event.what === "guest-mounted" && !this.#isInVm) {
       this.#bySource.delete(event.source);
-      this.#isRebooted = this.#hasFault;
+      this.#isRebooted = this.#faultAt !== null;
     }
     if (!isEvent(event, "guest-member")) return this;
     const key = this.#keyOf(event.source);
     const members = this.#bySource.get(key) ?? new Map<string, Member>();
     if (event.state === "healthy") this.#everHealthy.add(event.member);
     const wasHealthy = this.#everHealthy.has(event.member);
-    const life = changed(members.get(event.member), event);
-    members.set(event.member, { ...life, wasHealthy, isRebooted: this.#isRebooted });
+    const life = changed(members.get(event.member), event, this.#faultAt ?? 0);
+    const crashedAfterUs = this.#unprovenUs.get(event.member) ?? 0;
+    const carried = event.state === "waiting" && { crashedAfterUs };
+    members.set(event.member, { ...life, ...carried, wasHealthy, isRebooted: this.#isRebooted });
     this.#bySource.set(key, members);
     return this;
+  }
+
+  #takeFault(at: Micros): void {
+    const since = this.#faultAt ?? 0;
+    this.#faultAt = at;
+    for (const members of this.#bySource.values()) {
+      for (const [name, member] of members) {
+        const isUnproven = member.relapses > 0 && (!isRunning(member) || at < staysUpAt(member));
+        if (isUnproven) this.#unprovenUs.set(name, member.crashedAfterUs);
+        else if (member.since > since && at >= staysUpAt(member)) this.#unprovenUs.delete(name);
+        members.set(name, { ...member, relapses: 0 });
+      }
+    }
   }
 
   #keyOf(source: string): string {
@@ -82,9 +100,9 @@ export class MemberStates {
   }
 }
 
-function changed(before: Member | undefined, change: Change): Life {
+function changed(before: Member | undefined, change: Change, faultAt: Micros): Life {
   const { member: name, state, at, hasCheck, isServing, status, dependency } = change;
-  const counts = { exits: 0, relapses: 0 };
+  const counts = { exits: 0, ...NO_RESTARTS };
   const waiting = { name, state: "waiting", since: at, ...counts, hasCheck, isServing } as const;
   // At Level 3, the native set-up drops a layer, and the VM's boot follows.
   if (state === "waiting") return { ...waiting, isRecreated: before?.isRecreated === true };
@@ -94,13 +112,7 @@ function changed(before: Member | undefined, change: Change): Life {
   const next = { ...member, state, since: at, dependency };
   if (state === "started") return { ...next, startedAt: at, isListening: false };
   if (state !== "restarting" && state !== "exited") return next;
-  const isRelapse = status !== 0 && at - (member.startedAt ?? at) >= STARTED_AFTER_US;
-  return {
-    ...next,
-    status,
-    exits: member.exits + 1,
-    relapses: member.relapses + Number(isRelapse),
-  };
+  return { ...next, ...afterExit(member, change, faultAt), status, exits: member.exits + 1 };
 }
 
 export function isRunning({ state }: Member): boolean {
@@ -122,6 +134,17 @@ export function isUp(member: Member, now: Micros): boolean {
   const isReady = member.state === "healthy" || member.isListening === true;
   if (member.isServing === true && member.exits === 0 && isReady) return true;
   return now - (member.startedAt ?? now) >= STARTED_AFTER_US;
+}
+
+/** A run asks for more than `isUp`: that a member's last crash does not repeat. */
+export function hasStayedUp(member: Member, now: Micros): boolean {
+  if (!isUp(member, now) || hasRelapsedTwice(member)) return false;
+  return member.state === "completed" || member.crashedAfterUs === 0 || now >= staysUpAt(member);
+}
+
+/** Its restart policy has started it again, or is about to. */
+export function isRestarting(member: Member): boolean {
+  return member.state === "restarting" || (isRunning(member) && member.exits > 0);
 }
 
 export function awaitsHealth({ state, hasCheck, wasHealthy, isRebooted }: Member): boolean {

@@ -6,11 +6,14 @@ import { eventsNamed, isEvent, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { hasRelapsedTwice } from "../services/restarts.ts";
 import { faultsOf, isAnnouncement } from "../shared/events.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
 import {
   describeMember,
+  hasStayedUp,
+  isRestarting,
   isRunning,
   isUp,
   type Member,
@@ -20,6 +23,18 @@ import {
 
 const seconds = (span: Micros): string => `${(span / 1e6).toFixed(1)} s`;
 
+/** A member that fails the check. */
+interface Missed extends Member {
+  readonly where: string;
+  readonly lines: readonly string[];
+  readonly more: string;
+}
+
+function quoted(member: Member, lines: readonly string[]): string {
+  const quote = lines.length === 0 ? "" : `. It last logged: ${lines.join(" | ")}`;
+  return escapeControls(`${describeMember(member)}${quote}`);
+}
+
 /** Follows a run, for its waits and for its verdict. */
 export class MemberWatch {
   readonly states = new MemberStates();
@@ -28,13 +43,11 @@ export class MemberWatch {
   hasFault = false;
   /** What was wrong with each member at the first fault. */
   readonly failingBefore = new Map<string, string>();
-  readonly missed = new Map<string, Member & { readonly why: string }>();
+  readonly missed = new Map<string, Missed>();
   /** The last member to come up, for each wait after a fault. */
   readonly lastUp: Member[] = [];
   /** The present boot began after the last fault, which therefore cannot have damaged it. */
   #isFreshBoot = false;
-  /** The members that failed after a long run even without a fault. */
-  readonly #unreliable = new Set<string>();
   #logs: NonNullable<StoredEvent<"members-awaited">["logs"]> = [];
 
   /** The members that nothing is known to be wrong with. */
@@ -50,7 +63,7 @@ export class MemberWatch {
     if (isActive || isAnnouncement(event) || event.what === "guest-mounted")
       this.source = event.source;
     if (event.what === "operator" || (event.what === "fault" && event.state === "injected")) {
-      this.endBaseline(event.at);
+      this.endBaseline();
       this.miss(staysDown);
       this.#isFreshBoot = false;
     }
@@ -58,47 +71,43 @@ export class MemberWatch {
     // The pair boots such a guest again, but Docker would leave the member down.
     if (isEvent(event, "guest-exited") && this.#isFreshBoot && event.source === this.source)
       this.miss(({ state }) => state === "exited", `. That ended the guest: ${event.why}`);
-    if (event.what === "guest-member" && this.hasFault)
-      this.miss(({ name, relapses }) => relapses > 1 && !this.#unreliable.has(name));
+    if (event.what === "guest-member") this.miss(hasRelapsedTwice);
     if (!isEvent(event, "members-awaited")) return this;
     this.#logs = event.logs;
+    for (const [name, member] of this.missed)
+      if (member.lines.length === 0)
+        this.missed.set(name, { ...member, lines: this.#linesOf(name) });
+    const isLate = (member: Member): boolean => !hasStayedUp(member, event.at);
+    if (!this.hasFault && event.outcome === "overdue")
+      this.miss((member) => isRestarting(member) && member.exits > 1 && isLate(member));
     if (!this.hasFault || event.outcome === "not-served") return this;
     const up = this.expected.filter((member) => isUp(member, event.at));
-    if (event.outcome === "overdue") this.miss((member) => !isUp(member, event.at));
+    if (event.outcome === "overdue") this.miss(isLate);
     this.lastUp.push(...up.sort((left, right) => right.since - left.since).slice(0, 1));
     return this;
   }
 
-  endBaseline(at: Micros): void {
+  endBaseline(): void {
     if (this.hasFault) return;
     this.hasFault = true;
-    for (const { name, relapses } of this.expected) if (relapses > 0) this.#unreliable.add(name);
-    for (const member of this.expected.filter((one) => isFailing(one, at)))
-      this.failingBefore.set(member.name, this.#describe(member));
+    for (const member of this.expected.filter(isFailing))
+      this.failingBefore.set(member.name, quoted(member, this.#linesOf(member.name)));
   }
 
   miss(isMissing: (member: Member) => boolean, more = ""): void {
+    const where = this.hasFault ? `On ${this.source}` : "Before any fault";
     for (const member of this.expected.filter(isMissing))
-      this.missed.set(member.name, {
-        ...member,
-        why: `On ${this.source}, ${this.#describe(member)}${escapeControls(more)}`,
-      });
+      this.missed.set(member.name, { ...member, where, lines: this.#linesOf(member.name), more });
   }
 
-  #describe(member: Member): string {
-    const lines = this.#logs.find((log) => log.member === member.name)?.lines ?? [];
-    const quote = lines.length === 0 ? "" : `. It last logged: ${lines.join(" | ")}`;
-    return escapeControls(`${describeMember(member)}${quote}`);
+  #linesOf(member: string): readonly string[] {
+    return this.#logs.find((log) => log.member === member)?.lines ?? [];
   }
 }
 
-/** Releases up to 0.10.0, which reported no `hasCheck`, did not wait after a restart. */
-function isFailing(member: Member, at: Micros): boolean {
-  // A worker may exit after some jobs, and rely on its restart policy.
-  const isRecycled = member.exits === 1 && member.status === 0;
-  if (isRecycled && (member.state === "restarting" || isRunning(member))) return false;
-  const hasRestarted = member.exits > 0 && member.hasCheck !== undefined;
-  return !isUp(member, at) && (hasRestarted || !isRunning(member));
+/** The rule for restarts judges a member that has crashed, whenever that began. */
+function isFailing(member: Member): boolean {
+  return member.state !== "completed" && !isRunning(member) && !isRestarting(member);
 }
 
 export function checkMembers(
@@ -108,8 +117,7 @@ export function checkMembers(
   const servedAt = guestStarts(events)[0]?.at;
   if (servedAt === undefined) return { checks: [], warnings: [], notes: [] };
   const watch = events.reduce((folded, event) => folded.take(event), new MemberWatch());
-  const end = events.at(-1)?.at ?? 0;
-  watch.endBaseline(end);
+  watch.endBaseline();
   // These need no deadline.
   watch.miss((member) => staysDown(member) || (member.state === "restarting" && member.exits > 1));
   const changes = eventsNamed(events, "guest-member").filter(
@@ -138,7 +146,9 @@ function resultOf(watch: MemberWatch, events: readonly RunEvent[]): readonly Che
   const missed = [...watch.missed.values()];
   if (missed.length > 0) {
     const hasEnded = missed.some((member) => member.exits > 0 || staysDown(member));
-    const why = missed.map((member) => member.why).join(". ");
+    const why = missed
+      .map((it) => `${it.where}, ${quoted(it, it.lines)}${escapeControls(it.more)}`)
+      .join(". ");
     if (missed.every(wasNeverChecked))
       return [{ name, verdict: "unknown", why: `${why}. ${NEVER_CHECKED}` }];
     return [{ name, verdict: "fail", why, concern: hasEnded ? "exits" : "time" }];

@@ -7,6 +7,7 @@
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { crashesIn } from "../../check/logs/quotes.ts";
 import { leadersIn } from "../../check/servers/leaders.ts";
+import { checkStability } from "../../check/services/stability.ts";
 import { counted } from "../../check/shared/wording.ts";
 import { keepsData } from "../../docker/file/kinds.ts";
 import { JOB_HINT, type Stack } from "../../docker/file/stack.ts";
@@ -16,7 +17,6 @@ import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import { tearNotes } from "../../servers/adapter/devices/choice.ts";
 import { exerciseOf } from "./exercised.ts";
 import { operationsOfStack } from "./setup/options.ts";
-import { checkStability } from "./stability.ts";
 
 const SIGKILL_NOTE =
   "A kill is not a power loss: data that a service wrote but did not sync survives.";

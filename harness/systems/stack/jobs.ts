@@ -12,7 +12,9 @@ import { isTask, mayBeTask, WORKER } from "../../docker/file/kinds.ts";
 import type { Stack, StackNode } from "../../docker/file/stack.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { FreshCopy } from "./fresh-copy.ts";
-import { LOOP_CRASHES } from "./stability.ts";
+
+/** A job that its restart policy has started this often since the last fault has failed. */
+const LOOP_CRASHES = 3;
 
 /** The first wait before refused requests are tried again. Each further one is twice as long. */
 const RETRY_US = 1_000_000;

@@ -43,7 +43,7 @@ import {
   requireNodes,
   topologyOf,
 } from "./setup/topology.ts";
-import { watchStability } from "./stability.ts";
+import { watchServices } from "./stability.ts";
 import { NO_DEVICES } from "./volumes/choice.ts";
 import { Volumes } from "./volumes/volumes.ts";
 
@@ -217,7 +217,7 @@ export class StackSystem {
   /** Records the crash loops, and the jobs that ended under the load. */
   async #watchEnd(): Promise<void> {
     const { signal, onProgress } = this.#context;
-    await watchStability(this.#bed, this.#spec, signal);
+    await watchServices(this.#bed, this.#spec, signal);
     const onWait = (line: string): void => onProgress?.(line, true);
     const services = await lateJobsAmong(this.#possibleJobs, this.#bed, this.#copy, onWait);
     if (services.length > 0) this.#bed.report("late-jobs", { services });

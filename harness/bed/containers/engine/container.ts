@@ -42,8 +42,6 @@ export class Container {
   isLeftToDocker = false;
   /** How many faults of its disk are in force. Exiting is a correct response to one. */
   diskFaults = 0;
-  /** When it last started during this run, by `performance.now`. */
-  restartedAt: number | null = null;
   crashesSinceFault = 0;
   /** Its health check, from the file or the image. */
   check: readonly string[] | null = null;

@@ -242,7 +242,7 @@ export class Containers {
   async endRun(runDir: string): Promise<void> {
     const { exits, crashes, resumedLate, stoppedLate, imitated } = this;
     for (const list of [exits, crashes, resumedLate, stoppedLate, imitated]) list.length = 0;
-    for (const it of this.all) Object.assign(it, { restartedAt: null, isLeftToDocker: false });
+    for (const container of this.all) container.isLeftToDocker = false;
     const endedAt = Date.now() / 1_000;
     await this.#saveLogs(runDir);
     this.#logsSince = endedAt;
@@ -310,7 +310,6 @@ export class Containers {
     Object.assign(container, { isRunning: true, isFinished: false, isKilled: false });
     container.lives += 1;
     if (this.#phase !== "running") return;
-    container.restartedAt = performance.now();
     this.#observer.onStart(container.node.name, container.lives);
   }
 

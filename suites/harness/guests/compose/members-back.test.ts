@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { mock } from "node:test";
 import t, { type Test } from "tap";
 import { awaitMembers, type GuestRun, settleGuest } from "../../../../chaos/run/steps/guest-up.ts";
+import { lateGuestNote } from "../../../../chaos/run/verdict/late-guest.ts";
 import { memberAlerts, memberFacts, withMembers } from "../../../../chaos/uses/cluster/members.ts";
 import { keepWritingBack } from "../../../../chaos/uses/cluster/write-back.ts";
 import { checkMembers } from "../../../../harness/check/native/members.ts";
 import { RECOVERY_SOURCE } from "../../../../harness/record/dr.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import type { Workload } from "../../../../harness/rig/rig.ts";
+import { addSecret } from "../../../../harness/support/secrets.ts";
+import { recordWith } from "../../../chaos/quick/verdict/settled.ts";
 
 const event = (ms: number, source: string, what: string, fields = {}) =>
   ({ at: ms * 1_000, source, what, ...fields }) as RunEvent;
@@ -18,6 +21,7 @@ const faultAt = (ms: number) =>
     state: "injected",
     fault: "kill-host",
     target: "a",
+    step: 1,
     atInjectUs: ms * 1_000,
   });
 
@@ -69,7 +73,7 @@ function cluster(t: Test, script: readonly RunEvent[]) {
     isServed: () => true,
     report: (what: string, fields: object) =>
       events.push(event(now / 1e3, "harness", what, fields)),
-    guestCache: { writeBack: async () => true, reportLostFiles: async () => undefined },
+    guestCache: { writeBack: async () => true, reportDamagedFiles: async () => undefined },
   };
   const plan = { deadlineMs: 20_000, topology: { bootDelayMs: 0 } };
   const run = { rig, plan, injections: { waitFor }, onProgress() {} } as unknown as GuestRun;
@@ -134,12 +138,75 @@ for (const [life, why, options] of [
   });
 }
 
-await t.test("a member that was failing before any fault is named, not blamed", async (t) => {
-  t.match(await failover(t, LOOP, { before: LOOP }), {
+await t.test("a member that was down before any fault is named, not blamed", async (t) => {
+  const down = ["10 started", "900 exited 1"];
+  t.match(await failover(t, down, { before: down }), {
     checks: [{ verdict: "pass" }],
-    warnings: { 0: /^Before any fault, worker kept restarting/, length: 1 },
+    warnings: { 0: /^Before any fault, worker exited with status 1/, length: 1 },
     endedAt: 41_500,
   });
+});
+
+await t.test("one that keeps crashing fails, also without a fault", async (t) => {
+  t.match(await failover(t, LOOP, { before: LOOP }), {
+    checks: [{ verdict: "fail", why: /^Before any fault, worker kept restarting/ }],
+    endedAt: 41_500,
+  });
+});
+
+await t.test("after a crash, the run waits until the member has outlived it", async (t) => {
+  const crashes = (count: number): Life => [
+    "10 started",
+    ...[12_000, 24_100, 36_200]
+      .slice(0, count)
+      .flatMap((ms) => [`${ms} restarting 1`, `${ms + 100} started`]),
+  ];
+  const resultOf = async (after: Life, before: Life, waitsFrom: number) => {
+    const script = [...boot(0, "a", before), faultAt(15_000), ...boot(16_000, "b", after)];
+    const { events, awaitFrom } = cluster(
+      t,
+      script.filter(({ at, source }) => source !== "host a" || at < 15e6),
+    );
+    const endedAt = await awaitFrom(waitsFrom);
+    return { ...checkMembers(events).checks[0], endedAt };
+  };
+  const loop = { verdict: "fail", why: /worker kept restarting: 2 exits.*logged: locked$/ };
+  t.match(await resultOf(crashes(3), STEADY, 29_000), { ...loop, endedAt: 40_100 });
+  t.match(await resultOf(crashes(3), crashes(3), 16_500), loop, "first seen before the fault");
+  t.match(await resultOf(crashes(1), STEADY, 29_000), { verdict: "pass", endedAt: 50_090 });
+  t.match(await resultOf(STEADY, crashes(1), 16_500), { verdict: "pass", endedAt: 38_000 });
+});
+
+await t.test("a quoted log has the member's error, and no secret", async (t) => {
+  const { events, awaitFrom, rig } = cluster(t, boot(0, "b", LOOP));
+  addSecret("token-of-the-setup");
+  const trace = [
+    "Error: EEXIST, token-of-the-setup",
+    "    at open",
+    "  code: 1",
+    "}",
+    "Node.js v24",
+  ];
+  const log = trace.map((line) => `worker | ${line}\n`).join("");
+  writeFileSync(join(rig.real.runDir, "b.guest.log"), log);
+  await awaitFrom(500);
+  t.match(checkMembers(events).checks, [
+    { why: /logged: Error: EEXIST, \[secret\] \| Node.js v24$/ },
+  ]);
+});
+
+await t.test("only a member that is merely slow gets the advice to wait longer", async (t) => {
+  const noteOf = (life: Life) => {
+    const events = [
+      event(0, "harness", "guest"),
+      faultAt(0),
+      ...boot(1_000, "b", life),
+      event(9_000, "harness", "not-converged"),
+    ];
+    return lateGuestNote(recordWith({ events: events.sort((left, right) => left.at - right.at) }));
+  };
+  t.equal(noteOf(LOOP), "worker kept exiting on host b");
+  t.match(noteOf(STEADY), /raise --deadline$/);
 });
 
 await t.test("a worker that ends itself just before the fault is still judged", async (t) => {
@@ -170,7 +237,11 @@ await t.test("a member that fails twice after long runs keeps restarting", async
   t.equal(await verdictOf(slowLoop(1, 2)), "fail");
   t.equal(await verdictOf(slowLoop(1, 1)), "pass", "one exit");
   t.equal(await verdictOf(slowLoop(0, 2)), "pass", "a worker that ends itself");
-  t.equal(await verdictOf(slowLoop(1, 2), slowLoop(1, 1)), "pass", "it did so before the fault");
+  t.equal(
+    await verdictOf(slowLoop(1, 2), slowLoop(1, 1)),
+    "fail",
+    "it did so before the fault too",
+  );
 });
 
 await t.test(

@@ -5,10 +5,11 @@
  * covers the check for services that keep crashing.
  */
 import t from "tap";
+import { checkStability } from "../../../../harness/check/services/stability.ts";
 import type { Flow } from "../../../../harness/record/traffic.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
 import { callsOf, exerciseOf } from "../../../../harness/systems/stack/exercised.ts";
-import { checkStability, composeMs } from "../../../../harness/systems/stack/stability.ts";
+import { composeMs } from "../../../../harness/systems/stack/stability.ts";
 
 const REQUESTS = 250;
 const flow = (link: string, exchanges: number, bytesEach = 100): Flow => {
