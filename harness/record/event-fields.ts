@@ -11,7 +11,7 @@
 
 import type { AimEvents } from "./aim-events.ts";
 import type { DivergenceSample } from "./divergence.ts";
-import type { BootPlan, MemberChange } from "./members.ts";
+import type { BootPlan, MemberChange, VolumeDamage } from "./members.ts";
 import type { CallPeriod, OwnCalls } from "./own-calls.ts";
 import type { Hit, Traffic } from "./traffic.ts";
 
@@ -148,9 +148,10 @@ interface HarnessEvents {
   };
   /** A native guest's page cache was written back, unless that took too long. `fromAtUs`: after a fault. */
   "written-back": { isDone: boolean; fromAtUs?: number };
-  /** A reboot lost or emptied so many files that were written under load. */
+  "files-damaged": VolumeDamage;
+  /** Only in records of 0.11.0: a reboot lost or emptied so many files that were written under load. */
   "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
-  /** The guest's files could not be listed, so `files-lost` may be missing. */
+  /** The guest's files could not be listed, so `files-damaged` may be missing. */
   "files-not-listed": { when: "before" | "after" };
   /** At each boot of a compose guest: what its takeovers do. */
   "guest-boot": BootPlan;
@@ -293,6 +294,8 @@ interface HostEvents {
     members: readonly string[];
     /** It is a member's writable layer. */
     isLayer?: true;
+    /** A well-known server keeps its data there, or in memory until it does. */
+    isOfServer: boolean;
     advice: string;
     blocks: readonly number[];
   };

@@ -39,3 +39,28 @@ export interface BootPlan {
     readonly checkIntervalMs: number;
   }[];
 }
+
+/** What a crash took from a file: bytes at its end, its entry in its folder, or the rename to it. */
+export type Damage = "data" | "name" | "rename";
+
+export interface FileDamage {
+  /** Within its volume. */
+  readonly path: string;
+  readonly damage: Damage;
+  /** When the first change that is missing was made. */
+  readonly changedAtUs: number;
+  /** It was still missing or empty once the members were up. */
+  readonly isGone: boolean;
+}
+
+/** The changes to one volume that a crash has undone, the oldest first. */
+export interface VolumeDamage {
+  volume: string;
+  members: readonly string[];
+  /** It is a member's writable layer. */
+  isLayer?: true;
+  rebootAtUs: number;
+  /** A write-ahead log of SQLite changed there before the crash. */
+  hasSqliteLog: boolean;
+  files: readonly FileDamage[];
+}

@@ -93,10 +93,10 @@ export interface System {
 export interface GuestCache {
   /** False if the host that runs the guest did not finish in time. */
   writeBack(withinMs: number): Promise<boolean>;
-  /** Remembers the files of a compose guest's volumes that a power loss would take now. */
-  noteFilesAtRisk(): Promise<void>;
-  /** Reports `files-lost` for those of them that are now missing or empty, and forgets them. */
-  reportLostFiles(): Promise<void>;
+  /** Follows the changes to a compose guest's files from now until its next crash. */
+  watchFiles(): Promise<void>;
+  /** Reports `files-damaged` for those that a reboot since then has undone. */
+  reportDamagedFiles(): Promise<void>;
 }
 
 /** What faults can do only to the services of a compose file. */

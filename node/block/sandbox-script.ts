@@ -16,7 +16,7 @@
  *
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends. An isolated program's first boot
- * also reports `installing`, and the lines `flush` and `files` are those of page-cache.ts.
+ * also reports `installing`, and the line `flush` is that of page-cache.ts.
  */
 import {
   attachData,
@@ -26,7 +26,6 @@ import {
   mountView,
   startNetwork,
 } from "./isolation-script.ts";
-import { listFilesScript } from "./page-cache.ts";
 import { line, quote } from "./shell.ts";
 import { withSyncRelay } from "./sync-relay.ts";
 
@@ -118,7 +117,7 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     exec 3<&- 4>&- 5<&-
     while read -r signal; do
       case $signal in
-        flush | files) echo "$signal" >${CACHE_PIPE} & ;;
+        flush) echo "$signal" >${CACHE_PIPE} & ;;
         *) kill -s "$signal" -- -1 ;;
       esac
     done`;
@@ -205,16 +204,11 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const installed = `${VOLUME}/${INSTALLED}`;
   const program = [...as, ...plan.command];
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
-  // A flush renews the time of `installed`. Each line of a reply is one write, so none is torn.
+  // A flush renews the time of `installed`.
   const offerFlush = `mkfifo ${CACHE_PIPE}
     while read -r request; do
-      if [ "$request" = flush ]; then
-        ${sync(installed)}
-      else
-        (set +e; cd ${DATA_DIR}; ${listFilesScript(installed)}) 2>/dev/null </dev/null |
-          while IFS= read -r row; do printf 'cache %s\\n' "$row"; done >&4
-      fi
-      echo "cache done" >&4
+      ${sync(installed)}
+      echo flushed >&4
     done <>${CACHE_PIPE} &`;
   if (plan.isContainer === true) return containerScript(plan, offerFlush);
   return `${plan.isRoot ? MOUNT_LOOP : ""}

@@ -8,7 +8,7 @@ import type { Server } from "node:net";
 import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
-import { type ChangedFile, PageCache, parseFiles } from "./page-cache.ts";
+import { PageCache } from "./page-cache.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
 
 export interface RelayOptions {
@@ -44,8 +44,6 @@ export interface Sandbox {
   readonly isSettingUp?: boolean;
   /** Writes back what the program has not synced. */
   flush?(done: () => void): void;
-  /** The files below `DATA_DIR` that have changed since the last `flush`. Null if too many. */
-  listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
   /** Asks the supervisor of a compose guest to end a set-up. */
   stopMembers?(): void;
   /** Stops or continues every process. */
@@ -115,7 +113,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     .on("line", (line) => {
       if (line === "mounted") return options.onMounted();
       isSettingUp ||= line === "installing";
-      if (line.startsWith("cache ")) return cache.take(line.slice("cache ".length));
+      if (line === "flushed") return cache.takeReply();
       if (line === "open") return relay?.onOpen();
       if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
       if (!line.startsWith("exit")) return options.onReport?.(line);
@@ -134,8 +132,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     get isSettingUp() {
       return isSettingUp;
     },
-    flush: (done) => cache.ask("flush", () => done()),
-    listFiles: (done) => cache.ask("files", (reply) => done(parseFiles(reply))),
+    flush: (done) => cache.flush(done),
     stopMembers: () => void reports.write("stop\n"),
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)

@@ -6,7 +6,6 @@
  * The program also executes between runs, so `observe` follows the host's state. While the host may
  * not serve, it freezes the program and closes the route by which clients reach it.
  */
-import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineSpec } from "../core/machine/entry.ts";
@@ -140,11 +139,6 @@ export class NativeClient implements MachineClient {
   flush(done: () => void): void {
     if (this.#running === null) done();
     else this.#running.machine.flush(done);
-  }
-
-  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
-    if (this.#running?.machine.listFiles === undefined) done(null);
-    else this.#running.machine.listFiles(done);
   }
 
   watchFlushes(watch: FlushWatch | null): boolean {

@@ -9,7 +9,6 @@
 
 import type { Server } from "node:net";
 import { startEmulator } from "../block/emulator.ts";
-import type { ChangedFile } from "../block/page-cache.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import type { FlushWatch } from "../core/machine/flush-watch.ts";
@@ -286,11 +285,6 @@ export class NativeMachine implements Program {
     };
     if (this.isServing && this.#sandbox?.flush !== undefined) this.#sandbox.flush(flushed);
     else done();
-  }
-
-  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
-    if (this.isServing && this.#sandbox?.listFiles !== undefined) this.#sandbox.listFiles(done);
-    else done(null);
   }
 
   watchFlushes(watch: FlushWatch | null): boolean {

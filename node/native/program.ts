@@ -1,4 +1,3 @@
-import type { ChangedFile } from "../block/page-cache.ts";
 import type { VmBoot } from "../core/identity.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import type { FlushWatch } from "../core/machine/flush-watch.ts";
@@ -19,8 +18,6 @@ export interface Program {
   powerOn?(): boolean;
   /** Writes back its page cache, if the host can reach that. */
   flush(done: () => void): void;
-  /** The files that have changed since then. Null if they are out of reach. */
-  listFiles?(done: (files: readonly ChangedFile[] | null) => void): void;
   /** Replaces the watch of its flushes, or with null ends it. False if they are out of reach. */
   watchFlushes?(watch: FlushWatch | null): boolean;
   /** Kills it. The next run reports a trap. */

@@ -6,7 +6,6 @@
  * Rule numbers refer to docs/internals/protocol.
  */
 
-import type { ChangedFile } from "../block/page-cache.ts";
 import type { CopyReply, CopyRequest, Sums } from "../core/dr/contract/messages.ts";
 import {
   type Found,
@@ -158,11 +157,6 @@ export class SiteMachine implements Program {
   flush(done: () => void): void {
     if (this.#phase.guest === undefined) done();
     else this.#phase.guest.flush(done);
-  }
-
-  listFiles(done: (files: readonly ChangedFile[] | null) => void): void {
-    if (this.#phase.guest?.listFiles === undefined) done(null);
-    else this.#phase.guest.listFiles(done);
   }
 
   watchFlushes(watch: FlushWatch | null): boolean {

@@ -84,8 +84,6 @@ export interface MachineClient {
   powerOn?(): boolean;
   /** Writes back the guest's page cache, if it has one. */
   flush?(done: () => void): void;
-  /** The guest's files that have changed since the last `flush`. Null if they are out of reach. */
-  listFiles?(done: (files: readonly object[] | null) => void): void;
   /** Replaces the watch of its flushes, or with null ends it. False if they are out of reach. */
   watchFlushes?(watch: FlushWatch | null): boolean;
 }

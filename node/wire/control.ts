@@ -44,8 +44,6 @@ export type ControlRequest =
   /** Hosts only: pauses the machine's thread after its current run, then replies (`isPaused`). */
   | ({ readonly kind: "pause-machine"; readonly id: number } & ForVm)
   | ({ readonly kind: "flush-guest"; readonly id: number } & ForVm)
-  /** Hosts only: the `files` of a native guest that have changed since its last flush. */
-  | ({ readonly kind: "list-guest-files"; readonly id: number } & ForVm)
   /** Hosts only: replaces the watch of a native guest's flushes (`isWatching`), or ends it. */
   | ({
       readonly kind: "watch-flushes";

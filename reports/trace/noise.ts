@@ -23,6 +23,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-volume",
   "members-awaited",
   "written-back",
+  "files-damaged",
   "files-lost",
   "checkpoints",
 ]);

@@ -53,7 +53,7 @@ export async function awaitMembers(run: GuestRun): Promise<void> {
     .map(({ name }) => ({ member: name, lines: lastLinesOf(rig, source, isAlone ? null : name) }));
   const outcome = missing.length === 0 ? "up" : "overdue";
   rig.report("members-awaited", { outcome: isServed(rig) ? outcome : "not-served", logs });
-  if (isServed(rig)) await rig.guestCache?.reportLostFiles();
+  if (isServed(rig)) await rig.guestCache?.reportDamagedFiles();
 }
 
 /** Waits in the same way for the services that Docker runs around the guest. */

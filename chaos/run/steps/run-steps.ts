@@ -144,7 +144,7 @@ class Timeline {
     // In a series, the crowd puts writes at risk.
     const loadMs = this.#series === null ? this.#plan.workload.spec.calmMs : 0;
     if (!isFirst) await settleGuest(run, workload, loadMs);
-    await rig.guestCache?.noteFilesAtRisk();
+    await rig.guestCache?.watchFiles();
   }
 
   /**

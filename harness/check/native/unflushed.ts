@@ -1,21 +1,30 @@
 /**
- * Names the likely cause of lost writes in a compose guest. A member that flushes before its reply
- * sends a block of its volume to the mirror during each write, so a volume that sent none is suspect.
+ * Finds the stores of a compose guest that acknowledged lost writes without a flush. A store that
+ * flushes before its reply sends a block of its volume to the mirror during each write.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { counted, grouped } from "../shared/wording.ts";
 
-/** Empty unless writes were lost, and the record has the guest's volumes. */
-export function describeUnflushed(
+export interface UnflushedStore {
+  readonly volume: string;
+  readonly members: readonly string[];
+  /** How many lost writes were acknowledged without a flush. */
+  readonly count: number;
+  /** The store's own setting. */
+  readonly advice: string;
+}
+
+export const SQLITE_ADVICE = "SQLite needs PRAGMA synchronous=FULL";
+
+/**
+ * Other volumes are left out: a write may not use them, and the blocks of a file that was replaced
+ * have no owner when the run ends.
+ */
+export function unflushedStores(
   events: readonly RunEvent[],
-  writes: readonly AcknowledgedWrite[],
-): readonly string[] {
-  const volumes = eventsNamed(events, "guest-volume");
-  const lost = writes.filter(({ outcome }) => outcome.kind === "lost");
-  if (volumes.length === 0 || lost.length === 0) return [];
+  lost: readonly AcknowledgedWrite[],
+): readonly UnflushedStore[] {
   const periods = eventsNamed(events, "guest-io");
   // A host that crashes does not report its last period.
   const observed = lost.flatMap(({ operation: { invokedAt }, ackedAt }) => {
@@ -24,49 +33,17 @@ export function describeUnflushed(
     const isWhole = during.some(({ at }) => at >= ackedAt);
     return isListed && isWhole ? [during.flatMap(({ blocks = [] }) => blocks)] : [];
   });
-  const unflushed = volumes.flatMap((volume) => {
-    const own = new Set(volume.blocks);
-    const count = observed.filter((written) => !written.some((block) => own.has(block))).length;
-    return count === 0 ? [] : { volume, count };
+  const withSqlite = eventsNamed(events, "files-damaged").filter((it) => it.hasSqliteLog === true);
+  return eventsNamed(events, "guest-volume").flatMap((event) => {
+    // Records up to 0.11.0 do not say whose volume it is, and have no better evidence.
+    const { name: volume = "", members = [], advice = "", isOfServer = true } = event;
+    const isOfSqlite = withSqlite.some((it) => it.volume === volume && it.isLayer !== true);
+    if (event.isLayer === true || !(isOfServer || isOfSqlite)) return [];
+    const own = new Set(event.blocks);
+    // SQLite may truncate its log, so any block could have been one of it.
+    const isOwn = (block: number): boolean => isOfSqlite || own.has(block);
+    const count = observed.filter((written) => !written.some(isOwn)).length;
+    if (count === 0) return [];
+    return { volume, members, count, advice: isOfSqlite ? SQLITE_ADVICE : advice };
   });
-  const suspects = unflushed
-    .filter(({ volume }) => volume.isLayer !== true)
-    .map(({ volume: { name, members = [], advice }, count }) => {
-      const during = `${grouped(count)} of the ${grouped(lost.length)} lost writes`;
-      return `The volume ${name} of ${members.join(", ")} had no flush while ${during} were acknowledged. ${advice}.`;
-    });
-  if (suspects.length > 0) return suspects;
-  // Most layers are idle, so they are named only if no volume explains the loss.
-  const layers = unflushed.map(({ volume }) => volume.name).join(", ");
-  const ofLayers =
-    layers &&
-    ` The files outside the volumes of ${layers} had none. ${unflushed[0]?.volume.advice}.`;
-  return [
-    `No volume was seen without a flush while the lost writes were acknowledged.${ofLayers} A member may also flush on a timer, or keep data in memory.`,
-  ];
-}
-
-/** No read may cover these files, so they are named whatever the verdict. */
-export function describeLostFiles(events: readonly RunEvent[]): readonly string[] {
-  const losses = eventsNamed(events, "files-lost");
-  const warnings = [...new Set(losses.map(({ volume }) => volume))].map((name) => {
-    const own = losses.filter(({ volume }) => volume === name);
-    const { members = [], example = "" } = own[0] ?? {};
-    const files = counted(
-      own.reduce((sum, { count = 0 }) => sum + count, 0),
-      "file",
-    );
-    return escapeControls(
-      `The failover lost or emptied at least ${files} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
-    );
-  });
-  if (eventsNamed(events, "files-not-listed").length > 0)
-    warnings.push(
-      "The guest's changed files were too many to list, or took too long, so a failover may have lost some unnoticed.",
-    );
-  if (eventsNamed(events, "written-back").some(({ isDone }) => isDone !== true))
-    warnings.push(
-      "The guest's start-up writes could not be written back before a fault, so they were at risk too.",
-    );
-  return warnings;
 }

@@ -7,8 +7,6 @@ import type { FsckOptions } from "./e2fsck.ts";
 export interface GuestVolume extends Omit<FieldsOf<"guest-volume">, "blocks"> {
   /** In the mirrored file system. */
   readonly path: string;
-  /** A well-known server keeps its data there, or in memory until it does. */
-  readonly isOfServer: boolean;
 }
 
 type Image = Pick<FsckOptions, "scratch" | "path">;
@@ -47,12 +45,13 @@ export async function blocksOfVolumes(
   const inodes = await lookUp(image, "icheck", written);
   const paths = await lookUp(image, "ncheck", [...inodes.values()].map(Number));
   const found: FieldsOf<"guest-volume">[] = [];
-  for (const { path, isOfServer, ...volume } of volumes) {
+  for (const { path, ...volume } of volumes) {
     const isInside = (block: number): boolean =>
       `${paths.get(Number(inodes.get(block)))}/`.startsWith(`${path}/`);
     // Each folder lists itself and its parent.
     const isUsed =
-      isOfServer || ((await ask(image, [`ls -p "${path}"`])).match(/^\/[1-9]/gm) ?? []).length > 2;
+      volume.isOfServer ||
+      ((await ask(image, [`ls -p "${path}"`])).match(/^\/[1-9]/gm) ?? []).length > 2;
     if (isUsed) found.push({ ...volume, blocks: [...inodes.keys()].filter(isInside) });
   }
   return found;

@@ -13,9 +13,9 @@ import { commitCost } from "../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../check/native/guest-start.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
+import { describeLostFiles, filesFindingOf } from "../../check/native/lost-files.ts";
 import { checkMembers } from "../../check/native/members.ts";
 import { checkMirror } from "../../check/native/mirror.ts";
-import { describeLostFiles, describeUnflushed } from "../../check/native/unflushed.ts";
 import { describeUnreachedGuest } from "../../check/native/unreached-guest.ts";
 import { baselineOf } from "../../check/recovery/site-probes.ts";
 import { resetsIn } from "../../check/shared/events.ts";
@@ -50,7 +50,8 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const mirror = checkMirror(events, writes);
   const boot = remarksOnBoot(events);
   const members = checkMembers(events, writes);
-  const unflushed = describeUnflushed(events, checkWrites(record.surviving ?? record.operations));
+  const promised = checkWrites(record.surviving ?? record.operations);
+  const files = filesFindingOf(events, promised);
   const isEmulated = acceleratorIn(events) === "tcg";
   // Checkpoints protect memory too, so a write survives without reaching the mirror.
   const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
@@ -60,8 +61,8 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...exits,
       ...members.warnings,
       ...boot.warnings,
-      ...(unflushed.length > 0 ? unflushed : mirror.warnings),
-      ...describeLostFiles(events),
+      ...(files === undefined ? mirror.warnings : [`${files.evidence} ${files.advice}`]),
+      ...describeLostFiles(events, promised, files),
       ...describeDataOutside(events),
       ...describeVm(events),
       ...(isEmulated ? [EMULATED] : []),

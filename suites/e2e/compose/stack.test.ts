@@ -70,7 +70,7 @@ for (const [setting, volume] of UNFLUSHED) {
       t.comment(out);
       t.equal(status, 1, "exit status", { err });
       t.ok(latestVerdict(cwd).lost.acknowledged > 0, "writes are lost");
-      t.same(flat(out).match(/(?<=The volume ).*?(?= had no flush)/g), [volume]);
+      t.same(flat(out).match(/(?<=[Tt]he volume )[^.]*?(?= had no flush| lacked)/g), [volume]);
     },
   );
 }

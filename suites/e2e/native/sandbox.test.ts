@@ -13,7 +13,6 @@ import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
-import type { ChangedFile } from "../../../node/block/page-cache.ts";
 import { checkBlank, type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
@@ -151,32 +150,17 @@ await t.test("a program can open /dev/stdout and /dev/stderr", needsMount(), asy
   t.same(sandbox.lines.slice(-3), ["one", "two", "exit status 0"]);
 });
 
-await t.test(
-  "a flush keeps what was unsynced, and later files are listed",
-  needsMount(),
-  async (t) => {
-    const medium: BootBlock[] = [];
-    const script = `echo 1 >early; echo started; until [ ../installed -nt early ]; do sleep 0.05; done
-    sleep 0.05; echo 2 >"at risk"; echo 3 >synced; sync synced; : >empty; exec 7>open; echo 4 >&7
-    echo loaded; sleep inf`;
-    const first = await run(medium, script);
-    await waitFor(() => first.lines.includes("started"));
-    const flush = (): Promise<void> => new Promise((resolve) => first.flush?.(resolve));
-    await Promise.all([flush(), flush()]);
-    await waitFor(() => first.lines.includes("loaded"));
-    const files = await new Promise<readonly ChangedFile[] | null>((resolve) =>
-      first.listFiles?.(resolve),
-    );
-    t.same(files?.map(({ path }) => path).sort(), ["at risk", "open", "synced"]);
-    // fuse2fs, which other users get, delays no allocation.
-    const atRisk = process.getuid?.() === 0 ? ["at risk"] : [];
-    t.same(
-      files?.filter(({ isAtRisk }) => isAtRisk).map(({ path }) => path),
-      atRisk,
-    );
-    await cutAfter(first, "loaded");
-    const second = await run(medium, "cat early synced; echo read; sleep inf");
-    await cutAfter(second, "read");
-    t.same(second.lines.slice(-3), ["1", "3", "read"]);
-  },
-);
+await t.test("a flush keeps what was unsynced", needsMount(), async (t) => {
+  const medium: BootBlock[] = [];
+  const script = `echo 1 >early; echo started; until [ ../installed -nt early ]; do sleep 0.05; done
+    echo 3 >synced; sync synced; echo loaded; sleep inf`;
+  const first = await run(medium, script);
+  await waitFor(() => first.lines.includes("started"));
+  const flush = (): Promise<void> => new Promise((resolve) => first.flush?.(resolve));
+  await Promise.all([flush(), flush()]);
+  await waitFor(() => first.lines.includes("loaded"));
+  await cutAfter(first, "loaded");
+  const second = await run(medium, "cat early synced; echo read; sleep inf");
+  await cutAfter(second, "read");
+  t.same(second.lines.slice(-3), ["1", "3", "read"]);
+});

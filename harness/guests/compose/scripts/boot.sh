@@ -29,6 +29,7 @@ if [ "${FAULTLINE_BOOT:-}" = set-up ]; then
     ask_to_stop
   ) &
 fi
+[ -n "${FAULTLINE_BOOT:-}" ] || sh "${0%/*}/files.sh" "$1" 2>/dev/null 3>&- 4>&- &
 
 status=0
 unshare --pid --fork --mount-proc busybox sh "${0%/*}/supervisor.sh" "$@" 3>&- || status=$?

@@ -80,7 +80,6 @@ const request = variants<ControlRequest>({
   flip: { id: count, at: count, vm },
   "pause-machine": { id: count, vm },
   "flush-guest": { id: count, vm },
-  "list-guest-files": { id: count, vm },
   "watch-flushes": { id: count, watch: orAbsent(flushWatch), vm },
   "power-on-guest": { id: count, vm },
   "resume-machine": { id: count, vm },
@@ -153,7 +152,6 @@ function handle(
       machine?.resume();
       break;
     case "flush-guest":
-    case "list-guest-files":
     case "watch-flushes":
     case "power-on-guest":
       handleForGuest(asked, machine, answer);
@@ -189,7 +187,7 @@ function handle(
   answer({});
 }
 
-type GuestRequest = "flush-guest" | "list-guest-files" | "watch-flushes" | "power-on-guest";
+type GuestRequest = "flush-guest" | "watch-flushes" | "power-on-guest";
 
 /** The requests that only a native guest can serve. For any other, the reply has no fields. */
 function handleForGuest(
@@ -201,7 +199,5 @@ function handleForGuest(
     answer({ isWatching: machine?.watchFlushes?.(asked.watch ?? null) });
   else if (asked.kind === "power-on-guest") answer({ wasOff: machine?.powerOn?.() });
   else if (asked.kind === "flush-guest" && machine?.flush) machine.flush(() => answer({}));
-  else if (asked.kind === "list-guest-files" && machine?.listFiles)
-    machine.listFiles((files) => answer({ files }));
   else answer({});
 }

@@ -42,7 +42,7 @@ export interface RunningRole {
   ):
     | Pick<
         MachineClient,
-        "flip" | "crash" | "pause" | "resume" | "flush" | "listFiles" | "watchFlushes" | "powerOn"
+        "flip" | "crash" | "pause" | "resume" | "flush" | "watchFlushes" | "powerOn"
       >
     | undefined;
   readonly hardware?: HostHardware;

@@ -1,0 +1,162 @@
+/**
+ * Finds the files that explain a compose guest's lost writes, and the remedy.
+ *
+ * Every crash undoes the changes that were being synced at that instant, also in a correct server.
+ * A change therefore counts only if the server acknowledged a write while leaving it unsynced.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { Damage, FileDamage } from "../../record/members.ts";
+import type { RunEvent } from "../../record/types.ts";
+import { escapeControls } from "../../support/input/escape.ts";
+import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { counted } from "../shared/wording.ts";
+import { SQLITE_ADVICE, type UnflushedStore, unflushedStores } from "./unflushed.ts";
+
+export interface DamagedFile extends FileDamage {
+  /** For a file outside the volumes, the name of its member. */
+  readonly volume: string;
+  readonly members: readonly string[];
+  readonly isLayer: boolean;
+}
+
+export interface FilesFinding {
+  /** Once for each crash that damaged it. */
+  readonly files: readonly DamagedFile[];
+  /** The known stores whose volume had no flush while lost writes were acknowledged. */
+  readonly stores: readonly UnflushedStore[];
+  /** Both in sentences. */
+  readonly evidence: string;
+  readonly advice: string;
+}
+
+const MISSING: Readonly<Record<Damage, string>> = {
+  data: "the data of",
+  name: "the name of",
+  rename: "the rename to",
+};
+
+const isLost = ({ outcome }: AcknowledgedWrite): boolean => outcome.kind === "lost";
+const isSqliteLog = ({ path }: FileDamage): boolean => path.endsWith("-wal");
+const distinct = <Item>(items: readonly Item[]): readonly Item[] => [...new Set(items)];
+
+/** A file may explain a loss if its change came before the reply to a write that its crash lost. */
+function unsyncedFilesIn(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+): readonly { readonly file: DamagedFile; readonly mayExplainLoss: boolean }[] {
+  const boots = eventsNamed(events, "guest-mounted");
+  return eventsNamed(events, "files-damaged").flatMap((event) => {
+    const { volume = "", members = [], isLayer = false, files = [], rebootAtUs = 0 } = event;
+    const bootAt = boots.findLast(({ at }) => at < rebootAtUs)?.at ?? 0;
+    const acked = writes.filter(({ ackedAt }) => ackedAt > bootAt && ackedAt < rebootAtUs);
+    const lastSentAt = acked.reduce((last, it) => Math.max(last, it.operation.invokedAt), 0);
+    const lostAt = acked.filter(isLost).map(({ ackedAt }) => ackedAt);
+    lostAt.sort((left, right) => left - right);
+    return files.flatMap((file) => {
+      // The next sync of any file also commits a rename, so no later write could show that one.
+      const precedesLosses = file.damage === "rename" && file.changedAtUs < (lostAt[0] ?? 0);
+      if (file.changedAtUs >= lastSentAt && !precedesLosses) return [];
+      const damaged: DamagedFile = { ...file, volume, members, isLayer };
+      return { file: damaged, mayExplainLoss: file.changedAtUs < (lostAt.at(-1) ?? 0) };
+    });
+  });
+}
+
+/** Undefined unless writes were lost, and the record shows that a missing sync is the cause. */
+export function filesFindingOf(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+): FilesFinding | undefined {
+  const suspects = unsyncedFilesIn(events, writes).flatMap(({ file, mayExplainLoss }) =>
+    mayExplainLoss ? file : [],
+  );
+  const inVolumes = suspects.filter(({ isLayer }) => !isLayer);
+  const named = new Set(inVolumes.filter(isSqliteLog).map(({ volume }) => volume));
+  const stores = unflushedStores(events, writes.filter(isLost)).filter(
+    ({ volume }) => !named.has(volume),
+  );
+  // Outside the volumes, most files are logs and caches.
+  const files = inVolumes.length + stores.length > 0 ? inVolumes : suspects;
+  if (files.length + stores.length === 0) return undefined;
+  const evidence = [...describeFiles(files), ...stores.map(describeStore)];
+  const advice = distinct([...adviceFor(files), ...stores.map((store) => store.advice)]);
+  return {
+    files,
+    stores,
+    evidence: escapeControls(`${evidence.join(". ")}.`),
+    advice: `${advice.join(". ")}.`,
+  };
+}
+
+function placeOf({ volume, members, isLayer }: DamagedFile): string {
+  return isLayer ? `the container of ${volume}` : `the volume ${volume} of ${members.join(", ")}`;
+}
+
+function describeFiles(files: readonly DamagedFile[]): readonly string[] {
+  return distinct(files.map(placeOf)).map((place) => {
+    const own = files.filter((file) => placeOf(file) === place);
+    const kinds = Object.entries(MISSING).flatMap(([damage, words]) => {
+      const ofKind = own.filter((file) => file.damage === damage);
+      const logs = distinct(ofKind.filter(isSqliteLog).map(({ path }) => path));
+      const others = distinct(ofKind.filter((file) => !isSqliteLog(file)).map(({ path }) => path));
+      const all = [...logs, ...others];
+      const shown = all.slice(0, 2);
+      const more = all.length - shown.length;
+      if (all.length === 0) return [];
+      return more === 0
+        ? `${words} ${shown.join(" and ")}`
+        : `${words} ${shown.join(", ")} and ${counted(more, "more file")}`;
+    });
+    return `After the crash, ${place} lacked ${kinds.join("; ")}`;
+  });
+}
+
+function describeStore({ volume, members, count }: UnflushedStore): string {
+  const during = counted(count, "lost write was", "lost writes were");
+  return `The volume ${volume} of ${members.join(", ")} had no flush while ${during} acknowledged`;
+}
+
+function adviceFor(files: readonly DamagedFile[]): readonly string[] {
+  const plain = files.filter((file) => !isSqliteLog(file));
+  const ofFiles = plain.every(({ damage }) => damage === "rename")
+    ? "Before the reply, fsync the folder after the rename, and the file before it"
+    : "Before the reply, fsync each file and its folder";
+  return [
+    ...(files.some(isSqliteLog) ? [SQLITE_ADVICE] : []),
+    ...(plain.length > 0 ? [ofFiles] : []),
+  ];
+}
+
+/**
+ * No read may cover these files, so they are named whatever the verdict.
+ * @param finding its volumes have been named already
+ */
+export function describeLostFiles(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+  finding?: FilesFinding,
+): readonly string[] {
+  const gone = unsyncedFilesIn(events, writes).flatMap(({ file }) =>
+    file.isGone && !file.isLayer ? { ...file, count: 1, example: file.path } : [],
+  );
+  const losses = [...eventsNamed(events, "files-lost"), ...gone].filter(
+    ({ volume }) => finding?.files.some((file) => file.volume === volume) !== true,
+  );
+  const warnings = distinct(losses.map(({ volume }) => volume)).map((name) => {
+    const own = losses.filter(({ volume }) => volume === name);
+    const { members = [], example = "" } = own[0] ?? {};
+    const total = own.reduce((sum, { count = 0 }) => sum + count, 0);
+    return escapeControls(
+      `The failover lost or emptied at least ${counted(total, "file")} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
+    );
+  });
+  if (eventsNamed(events, "files-not-listed").length > 0)
+    warnings.push(
+      "The guest's changed files were too many to list, or took too long, so a failover may have lost some unnoticed.",
+    );
+  if (eventsNamed(events, "written-back").some(({ isDone }) => isDone !== true))
+    warnings.push(
+      "The guest's start-up writes could not be written back before a fault, so they were at risk too.",
+    );
+  return warnings;
+}
