@@ -34,9 +34,13 @@ export const FAULTLINE: string = import.meta.url.includes(`/${TOOL_FOLDER}/node_
  */
 export const AS_ROOT = `sudo -H --preserve-env="$(bash -c 'compgen -e' | grep -vx HOME | paste -sd, -)" env "PATH=$PATH"`;
 
+/** The variables that a command sets, and its launcher. */
+const LAUNCH =
+  /^((?:\w+=(?:[^\s'\\]|\\'|'[^']*')* )*)(?:npx(?: --no-install)?|pnpm exec|yarn) faultline(?= )/;
+
 /** A replay command from a run record, which another project or release may have written. */
 export function storedCommand(command: string): string {
-  return command.replace(/^(?:npx(?: --no-install)?|pnpm exec|yarn) faultline(?= )/, FAULTLINE);
+  return command.replace(LAUNCH, (_, assignments: string) => assignments + FAULTLINE);
 }
 
 /** Quotes text so that a POSIX shell reads it as one word. */

@@ -20,7 +20,7 @@ import {
 } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
 import type { StartContext, SystemDefinition } from "../../../harness/rig/definition.ts";
-import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
+import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
@@ -51,6 +51,7 @@ import { requireDevices } from "../../run/beds.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import type { OnProgress } from "../../run/session.ts";
 import { repeatAfterLateJobs } from "./late-jobs.ts";
+import { pastedCommand } from "./pasted-command.ts";
 import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
@@ -360,7 +361,7 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
       ...chosen,
       ...(seed === 1 ? [] : ["--seed", String(seed)]),
     ];
-    return [FAULTLINE, ...["run", asked.name, ...flags].map(quoted)].join(" ");
+    return pastedCommand(["run", asked.name, ...flags], plan);
   }
   const isStored = !isSimulated(bed) || asked.plan !== undefined;
   // A leading `./` tells a file from a name.
@@ -387,5 +388,5 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
   const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];
   if (isStored) words.push("--plan", `${shortPath(folder, cwd)}/plan.json`);
   else words.push(...wordsOfCell(asked.cell));
-  return [FAULTLINE, ...words.map(quoted)].join(" ");
+  return pastedCommand(words, plan);
 }

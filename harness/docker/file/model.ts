@@ -2,12 +2,15 @@
  * Reads a user's project as `docker compose up` would: the same files, variables and profiles.
  * `--system`, `--guest` and `init` all start from this one model.
  */
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
+import { HarnessError } from "../../support/errors.ts";
 import { isWithin } from "../../support/paths.ts";
+import { noteComposeVariables } from "../../support/shell-variables.ts";
 import { findComposeProgram, readConfig, readVariables, withOverride } from "./config.ts";
 import type { CommandLine, Config, Env, ServiceConfig } from "./deployment.ts";
 import { redactorOf } from "./secrets.ts";
+import { shellVariablesOf } from "./shell-variables.ts";
 import { contentOf, type Given, sourcesOf } from "./sources.ts";
 
 /** What `init --guest` adds to a project. It is no part of the model. */
@@ -72,6 +75,7 @@ export async function readModel(request: Request, env: Env): Promise<Model> {
   });
   const config = withSharedMemory({ ...whole, services: Object.fromEntries(services) });
   const inactive = sources.optional.filter((name) => !names.includes(name));
+  noteComposeVariables(shellVariablesOf(given, env));
   return { files, laterFiles, compose, config, inactive, redact: redactorOf(given, env, config) };
 }
 
@@ -134,13 +138,28 @@ async function defaultPlatformOf(program: CommandLine, given: Given, env: Env): 
 
 type Mount = ServiceConfig["volumes"][number];
 
-function isSharedMemory({ type, source = "" }: Mount): boolean {
+function hasContents(path: string): boolean {
+  try {
+    return statSync(path).isFile() || readdirSync(path).length > 0;
+  } catch (error: unknown) {
+    return (error as NodeJS.ErrnoException).code !== "ENOENT";
+  }
+}
+
+/** Whether the mount is only memory. One that brings files to read stays a bound folder or file. */
+function isSharedMemory(mount: Mount): boolean {
+  const { type, source = "" } = mount;
   if (type !== "bind" || !isWithin(source, SHARED_MEMORY)) return false;
-  return statSync(source, { throwIfNoEntry: false })?.isFile() !== true;
+  if (resolve(source) === SHARED_MEMORY || !hasContents(source)) return true;
+  if (mount["read_only"] === true || statSync(source).isFile()) return false;
+  // As a bound folder, what a service writes there would survive a power loss.
+  throw new HarnessError("BAD_SCENARIO", `${source} is memory with files in it, and is writable`, {
+    hint: "Bind it with :ro to keep its files, or empty it to get a tmpfs.",
+  });
 }
 
 /**
- * A folder in the machine's /dev/shm is memory, so it becomes a tmpfs. Services that bind the same
+ * An empty folder in the machine's /dev/shm becomes a tmpfs. Services that bind the same
  * one share a volume of that type, unless it only enlarges their own /dev/shm.
  */
 function withSharedMemory(config: Config): Config {

@@ -122,6 +122,11 @@ function patternsOf(
   return patterns.length === 0 ? [] : [new RegExp(patterns.join("|"), "g")];
 }
 
+/** @param source the text of the files that use the variable */
+export function isSecretVariable(name: string, value: string, source = ""): boolean {
+  return secretsIn(name, value.trim(), source).some((secret) => secret !== "");
+}
+
 function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name) && !SETTING_NAME.test(name);
 }

@@ -67,6 +67,19 @@ await t.test("an env file's secrets are hidden, and a replay names it", { skip }
   t.match(command, /compose\.yml'? --env-file \S*a,b\.env'? --without shipper,tap /);
 });
 
+await t.test("a replay sets the variables of both files", { skip }, async (t) => {
+  const cwd = t.testdir({
+    "compose.yml": `services: { web: { image: web, expose: [80], command: "run \${MODE:-on}" } }`,
+    "requests.http": "# @name write\nPOST http://web/{{id}}\nX-Key: {{$processEnv SHOP_TOKEN}}\n",
+  });
+  Object.assign(process.env, { MODE: "off", SHOP_TOKEN: "swordfish" });
+  const flags = { system: "compose.yml", workload: "./requests.http", out: "." } as RunFlags;
+  const place = { cwd, env: process.env, packageRoot: process.cwd(), signal: AbortSignal.any([]) };
+  const [runs] = (await readRequest(["any/kill-primary"], flags, place)).scenarios;
+  const command = runs && replayCommand(runs.asked, runs.planFor(1), "run", cwd);
+  t.match(command, /^MODE=off SHOP_TOKEN=\$\{SHOP_TOKEN\?\} \w/);
+});
+
 await t.test("every real bed runs a compose file in its own containers", { skip }, async (t) => {
   const cwd = t.testdir({ "compose.yml": FILE });
   const system = joinSystem({ files: "compose.yml", without: ["tap", "shipper"] });

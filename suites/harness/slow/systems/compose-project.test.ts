@@ -1,5 +1,12 @@
 /** `init --guest` takes a project as Compose does. It needs Compose, but a script stands in for the engine. */
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import t from "tap";
 import { findComposeProgram, readConfig } from "../../../../harness/docker/file/config.ts";
@@ -173,6 +180,22 @@ await t.test("shared memory is a tmpfs, and UDP beside TCP is dropped", options,
   t.equal(generated.match(/"shared":"dev-shm-both"/g)?.length, 6, "two members on three hosts");
   appendFileSync(join(cwd, "compose.yml"), "\n  dns: { image: dns, ports: [53/udp] }");
   await t.rejects(init(cwd), /dns publishes 53\/udp/);
+});
+
+const onLinux = { ...options, ...(process.platform !== "linux" && { skip: "needs /dev/shm" }) };
+
+await t.test("a folder in /dev/shm keeps its files, or is refused", onLinux, async (t) => {
+  const folder = mkdtempSync("/dev/shm/faultline-test-");
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  const mountOf = async (mode: string) => {
+    const text = `services: { db: { image: postgres:18, volumes: ["${folder}:/keys:${mode}"] } }`;
+    const { config } = await modelOf(project({ "compose.yml": text }));
+    return config.services["db"]?.volumes[0];
+  };
+  t.match(await mountOf("rw"), { type: "tmpfs" }, "an empty one is only memory");
+  writeFileSync(join(folder, "key"), "1");
+  t.match(await mountOf("ro"), { type: "bind", source: folder, read_only: true });
+  await t.rejects(mountOf("rw"), /is memory with files in it, and is writable/);
 });
 
 await t.test(
