@@ -50,7 +50,7 @@ export function matrixSection({ rows }: Matrix, batch: Compared, link: LinkToRun
     "Time to redundancy",
     "Lost writes",
     "Peak divergence",
-    "At the end",
+    "After the load",
   ];
   const rowOf = (cell: MatrixCell): readonly Content[] => {
     const change = batch.summary?.baseline?.changes?.find(

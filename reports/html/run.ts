@@ -15,7 +15,7 @@ import { isExpectedViolation } from "../model/figures.ts";
 import { roundedMs } from "../model/format.ts";
 import type { RecoveryView } from "../model/recovery.ts";
 import { type Stage, UNEXPLAINED } from "../model/stages.ts";
-import { notJudgedOf, SEE_ABOVE, type SummaryView, summaryView } from "../model/summary.ts";
+import { notJudgedOf, type SummaryView, summaryView } from "../model/summary.ts";
 import { blockMaps } from "./block-maps.ts";
 import { conflictSection } from "./conflicts.ts";
 import { eventSection } from "./events.ts";
@@ -150,22 +150,17 @@ function checkRows(verdict: VerdictDocument): readonly Content[][] {
 
 function headline(view: SummaryView): Content {
   const { problems, warnings, worst, worstLatency } = view;
-  // On a page, the problems follow the figures.
-  const figures = view.headline.map((fact) => ({
-    ...fact,
-    ...(fact.detail !== undefined && { detail: fact.detail.replace(SEE_ABOVE, "see below") }),
-  }));
   const banner = (fact: Fact): Html =>
     callout(fact.tone ?? "unknown", fact.label, withLines(factText(fact)));
   return [
+    problems.map(banner),
+    quoteList(view.quotes),
     cards([
       ...(worst?.shares ?? []),
       worst?.downtime ?? unknown("downtime", "not measured"),
-      ...figures,
+      ...view.headline,
       ...worstLatency,
     ]),
-    problems.map(banner),
-    quoteList(view.quotes),
     view.tested.map((fact) =>
       fact.tone === undefined ? folded("Exercised", note(fact.value)) : banner(fact),
     ),

@@ -6,7 +6,7 @@
 import * as Plot from "@observablehq/plot";
 import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
 import { clipped, ms, whole } from "../model/format.ts";
-import { curveFrom, timelineFromLoad } from "../model/from-load.ts";
+import { curveWithin, timelineFromLoad } from "../model/from-load.ts";
 import { distinctViews, stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, QuorumSpan, Span, Timeline } from "../model/timeline.ts";
@@ -65,7 +65,7 @@ export function timeCharts(
     timeline.states.length > 0 && hostLanes(timeline),
     ownCallLane(timeline),
     curve !== null &&
-      divergenceCharts(curveFrom(curve, timeline.start), (width, options) =>
+      divergenceCharts(curveWithin(curve, timeline), (width, options) =>
         overTime(timeline, width, options),
       ),
     serverLogs(timeline),

@@ -21,7 +21,7 @@ export function peakDivergence(divergence: Divergence): Fact | null {
   if (peakBlocks === 0)
     return { label, value: "0 blocks", detail: "the copies differed only by writes in flight" };
   const bound = divergence.hasUncountedWrites === true ? "at least " : "";
-  const brief = `${counted(endBlocks, "block")} at the end`;
+  const brief = `${counted(endBlocks, "block")} when the load ended`;
   const parts = [
     sizeOfBlocks(peakBlocks),
     ...(peakWrites === null || (peakWrites === 0 && bound !== "")

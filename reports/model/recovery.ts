@@ -82,7 +82,10 @@ function applicationFacts(entry: Recovery, time: TimeFormat): readonly Fact[] {
   return [
     // The stages include it.
     ...(stagesOf(entry, time).length > 0 ? minor(added) : added),
-    ...optional("replies", describeReplies(replies)),
+    ...optional("replies", describeReplies(replies)).map((fact) => ({
+      ...fact,
+      detail: "during this fault",
+    })),
     ...optional("warning", misleading.length > 0 ? warning : "", "unknown"),
   ];
 }

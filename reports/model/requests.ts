@@ -29,5 +29,11 @@ export function failedRequests(document: VerdictDocument): readonly Fact[] {
   const byReply = failedByReply(document);
   if (byReply.length > 0 || ok + fail + info === 0) return byReply;
   const indeterminate = info === 0 ? "" : `, ${whole(info)} indeterminate`;
-  return [{ label, value: `${whole(fail)} failed${indeterminate}` }];
+  return [
+    {
+      label,
+      value: `${whole(fail)} failed${indeterminate}`,
+      detail: fail + info === 0 ? "" : "in the whole run",
+    },
+  ];
 }

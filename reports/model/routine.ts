@@ -19,3 +19,8 @@ export function minorIfRoutine(fact: Fact): Fact {
   const text = fact.detail ?? fact.value;
   return ROUTINE.some((pattern) => pattern.test(text)) ? { ...fact, isMinor: true } : fact;
 }
+
+/** False for a remark about what a pass would have left untested. */
+export function mayExplainFailure({ value }: Fact): boolean {
+  return !value.startsWith("A takeover boots as `docker compose up` does.");
+}

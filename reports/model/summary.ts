@@ -9,12 +9,7 @@ import { lossOf } from "../../harness/check/durability/loss.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { usesServices } from "../../harness/record/beds.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
-import type {
-  CheckResult,
-  GateName,
-  Recovery,
-  VerdictDocument,
-} from "../../harness/record/types.ts";
+import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { peakDivergence } from "./divergence.ts";
 import { drFacts, drWarnings } from "./dr.ts";
@@ -27,6 +22,7 @@ import { ownCallErrors, ownCallsFact } from "./own-calls.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { failedByReply, failedRequests } from "./requests.ts";
+import { returnOf } from "./returns.ts";
 import { minorIfRoutine } from "./routine.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
 
@@ -89,7 +85,7 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
     worst: view && {
       ...view,
       downtime: gated(view.downtime, "maxDowntimeMs"),
-      facts: view.facts.map((fact) => slowestReturn(document, fact, time) ?? fact),
+      facts: view.facts.map((fact) => returnOf(document, fact, time)),
     },
     ...mainFigures(document),
     worstLatency: worstLatency(document, time).map((fact) => gated(fact, "maxWriteLatencyMs")),
@@ -131,20 +127,6 @@ function mainFigures(document: VerdictDocument): Pick<SummaryView, "headline" | 
     headline: [...first, ...failedByReply(document), ...diverged, available],
     glance: [...first, ...failedRequests(document), ...diverged, ...minor([available])],
   };
-}
-
-/** The same fact of the fault after which redundancy took longest, if that is another fault. */
-function slowestReturn(document: VerdictDocument, { label }: Fact, time: TimeFormat): Fact | null {
-  if (label !== "redundancy" && label !== "services") return null;
-  const { worst, redundancyMs } = figuresOf(document);
-  const isSlowest = ({ redundantMs }: Recovery): boolean =>
-    (redundantMs ?? Infinity) === redundancyMs;
-  const slowest = document.recovery.find(isSlowest);
-  if (worst === null || slowest === undefined || isSlowest(worst)) return null;
-  const { fault, facts } = recoveryView(slowest, usesServices(document.bed), false, time);
-  const fact = facts.find((other) => other.label === label);
-  if (fact === undefined) return null;
-  return { ...fact, detail: fact.detail === undefined ? fault : `${fault}; ${fact.detail}` };
 }
 
 /** One row for the checks that have the same reason. */
@@ -231,7 +213,7 @@ function expectedViolations({ checks }: VerdictDocument): readonly Fact[] {
 }
 
 /** A check that did not pass gives its reason once, among the problems. */
-export const SEE_ABOVE = "see above";
+const SEE_ABOVE = "see above";
 
 /** A count of zero means nothing unless its check ran and reached a result. */
 function ifChecked(

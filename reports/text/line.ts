@@ -1,10 +1,13 @@
 /** Renders the verdict and figures of one run for the terminal, in full or in brief. */
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { type Fact, factText } from "../model/fact.ts";
+import { mayExplainFailure } from "../model/routine.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
+import { failureFigures } from "./failure-figures.ts";
 import { quoteLines } from "./quotes.ts";
 import { COLOURS, verdictWord } from "./verdict.ts";
 
@@ -44,23 +47,43 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const isRepeated = ({ label, value }: Fact): boolean =>
     faults.length === 1 && figures.some((fact) => fact.label === label || fact.detail === value);
   const hasReplay = brief === undefined || document.verdict !== "pass";
+  const ofFaults = faults.map(({ fault, facts }) => [
+    { label: "fault", value: fault + among },
+    ...facts.filter((fact) => !isRepeated(fact)),
+  ]);
+  const commands = [
+    ...(brief === undefined ? [] : nextRow(document, brief, screen)),
+    ...(hasReplay ? commandRow("replay", view.replay, screen) : []),
+  ];
+  if (brief !== undefined && document.verdict === "fail" && protectionLevelOf(document) !== null) {
+    const ofWorst =
+      ofFaults[
+        Math.max(
+          0,
+          faults.findIndex(({ fault }) => fault === worst?.fault),
+        )
+      ] ?? [];
+    const all = [...figures, ...view.failovers, ...ofWorst, ...view.vms];
+    const isWarning = ({ label }: Fact): boolean => label === "warning";
+    const candidates = all.filter((fact) => !isWarning(fact) && (!fact.isMinor || fact.tone));
+    return paragraphs([
+      ...reason(document, view, screen),
+      shown([...view.warnings.filter(mayExplainFailure), ...all.filter(isWarning)]),
+      rows(
+        failureFigures(candidates, document, (fact) => rows([fact], screen).length),
+        screen,
+      ),
+      [...shown(view.details.filter(({ label }) => label === "not judged")), ...commands],
+    ]);
+  }
   return paragraphs([
     ...reason(document, view, screen),
     shown([...figures, ...gates]),
     shown(view.failovers),
     shown(view.warnings),
-    ...faults.map(({ fault, facts }) =>
-      shown([
-        { label: "fault", value: fault + among },
-        ...facts.filter((fact) => !isRepeated(fact)),
-      ]),
-    ),
+    ...ofFaults.map(shown),
     shown(view.vms),
-    [
-      ...shown([...view.tested, ...view.details]),
-      ...(brief === undefined ? [] : nextRow(document, brief, screen)),
-      ...(hasReplay ? commandRow("replay", view.replay, screen) : []),
-    ],
+    [...shown([...view.tested, ...view.details]), ...commands],
   ]);
 }
 

@@ -1,4 +1,4 @@
-/** A run's charts leave out its start-up. */
+/** A run's charts leave out its start-up and its read-back. */
 import t from "tap";
 import type { HistoryLine } from "../../harness/record/types.ts";
 import { html } from "../../reports/html/template.ts";
@@ -23,7 +23,10 @@ const timeline: Timeline = {
 
 await t.test("the axis and the states begin at the first request", (t) => {
   t.equal(traffic.intervalMs, 100, "a long start-up does not coarsen the points");
-  t.same(timelineFromLoad(timeline, traffic).states, [{ ...timeline.states[1], from: 200 }]);
+  t.match(timelineFromLoad(timeline, traffic).states, {
+    0: { state: "duplex", from: 200 },
+    length: 1,
+  });
   const page = JSON.stringify(html`${timeCharts(timeline, traffic, null)}`);
   t.equal(/>(\d+) s</.exec(page)?.[1], "200");
   t.end();
@@ -33,5 +36,17 @@ await t.test("an earlier fault is kept, and so is a run without a load", (t) => 
   const faults = [{ label: "kill-host of b", from: 150, to: 160 }];
   t.equal(timelineFromLoad({ ...timeline, faults }, traffic).start, 150);
   t.same(timelineFromLoad(timeline, trafficOf([])), timeline);
+  t.end();
+});
+
+await t.test("the charts end with the load, however long the read-back waits", (t) => {
+  const states = [{ host: "a", state: "duplex", runsVm: true, from: 190, to: 300 } as const];
+  const faults = [{ label: "kill-host of b", from: 205, to: 300 }];
+  const cut = timelineFromLoad({ ...timeline, end: 300, states, faults }, traffic);
+  const ends = [cut.end, cut.states[0]?.to, cut.faults[0]?.to];
+  t.same(
+    ends.map((at) => at?.toFixed(1)),
+    ["209.1", "209.1", "209.1"],
+  );
   t.end();
 });

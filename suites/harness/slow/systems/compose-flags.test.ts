@@ -75,7 +75,7 @@ await t.test("a replay sets the variables of both files", { skip }, async (t) =>
   Object.assign(process.env, { MODE: "off", SHOP_TOKEN: "swordfish" });
   const flags = { system: "compose.yml", workload: "./requests.http", out: "." } as RunFlags;
   const place = { cwd, env: process.env, packageRoot: process.cwd(), signal: AbortSignal.any([]) };
-  const [runs] = (await readRequest(["any/kill-primary"], flags, place)).scenarios;
+  const [runs] = (await readRequest(["crash/web"], flags, place)).scenarios;
   const command = runs && replayCommand(runs.asked, runs.planFor(1), "run", cwd);
   t.match(command, /^MODE=off SHOP_TOKEN=\$\{SHOP_TOKEN\?\} \w/);
 });
