@@ -10,8 +10,8 @@ export interface AimEvents {
   /** The guest's disk stands still. `blocks` are those of the last flush that is durable. */
   "flush-held": { blocks: readonly number[]; wallMs: number };
   "flush-hold-expired": None;
-  /** The harness paused the probe or held a flush, so this time says nothing about the service. */
-  "aim-pause": { fromAtUs: number; toAtUs: number };
+  /** This time says nothing about the service. With `isHold` the probe ran, and a flush was held. */
+  "aim-pause": { fromAtUs: number; toAtUs: number; isHold: boolean };
   /**
    * The fault of that instant came after this flush, counted from 1. A write takes `flushes`.
    * `isAlone`: one write was in flight. Otherwise the count began at a random instant under load.

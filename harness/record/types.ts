@@ -172,7 +172,7 @@ export interface Failover {
 
 /** The flush of the guest after which an aimed fault came. */
 export interface FlushAim {
-  /** From 1. */
+  /** From 1. With 0, the fault came between the write's reply and its first flush. */
   readonly flush: number;
   /** How many one write takes, with its background work. */
   readonly flushes: number;

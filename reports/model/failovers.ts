@@ -127,7 +127,7 @@ function aimedIn(runs: Runs): Fact {
   const flushes = aims.at(-1)?.flushes;
   if (flushes === undefined) return { label, value: "none", detail: "all came at random instants" };
   const hit = new Set(
-    aims.flatMap(({ flush, isAlone }) => (isAlone && flush <= flushes ? flush : [])),
+    aims.flatMap(({ flush, isAlone }) => (isAlone && flush > 0 && flush <= flushes ? flush : [])),
   );
   const detail = `they hit ${whole(hit.size)} of a write's ${whole(flushes)} ${flushes === 1 ? "flush" : "flushes"}`;
   return { label, value: counted(aims.length, "failover"), detail };

@@ -23,6 +23,7 @@ export function aimOf(
 
 /** Completes "the crash came", such as `after the write's flush 1 of 2, to app.db-wal`. */
 export function describeAim({ flush, flushes, isAlone, files }: FlushAim): string {
+  if (flush === 0) return "after the write's reply, and before its first flush";
   const which = isAlone
     ? `after the write's flush ${flush} of ${flushes}`
     : "between two flushes under load";

@@ -2,7 +2,7 @@
  * Takes the harness's own pauses out of the downtime measurement. `audit()` holds the clients'
  * input while it compares the disks, so the probe shows nothing about the service in that time.
  * A write-back between two faults holds up the guest's own flushes. An aimed fault pauses the
- * probe or holds a flush, so its downtime counts from the fault itself.
+ * probe, or only holds a flush.
  */
 import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";
@@ -52,6 +52,15 @@ export function pausesOf(
     if (wasDown && staysDown) return [];
     return { ...pause, hidden: wasDown || staysDown ? { from: last.to, to: nextAck } : null };
   });
+}
+
+export function isFlushHold(event: RunEvent): boolean {
+  return event.what === "aim-pause" && event.isHold === true;
+}
+
+/** The probe runs during a hold, so the gap stays whole and only loses the hold's own time. */
+export function withoutHolds(gap: Gap, holds: readonly Gap[]): Gap {
+  return holds.length === 0 ? gap : { from: gap.to - lengthOutside(gap, holds), to: gap.to };
 }
 
 /** The pieces of a gap that lie outside the pauses, which must be in order. */

@@ -14,7 +14,15 @@ import {
   windowOf,
 } from "./gaps.ts";
 import type { LatencyRecord } from "./latency.ts";
-import { outside, type Pause, pausesIn, pausesOf, withoutHeld } from "./pauses.ts";
+import {
+  isFlushHold,
+  outside,
+  type Pause,
+  pausesIn,
+  pausesOf,
+  withoutHeld,
+  withoutHolds,
+} from "./pauses.ts";
 import { givenUpAt, openWait, timedWritesOf, type Waits, waitsOf } from "./probe-waits.ts";
 
 /** A gap counts as an outage above this multiple of the longest baseline gap. */
@@ -30,6 +38,8 @@ export interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
   readonly duringBoots: readonly { readonly at: Micros; readonly boot: Boot }[];
   readonly waits: Waits;
   readonly pauses: readonly Pause[];
+  /** When a host held a flush for an aimed fault. */
+  readonly holds: readonly Gap[];
   /** The longest baseline gap between acknowledgements; at least the probe period. */
   readonly baselineLongest: Micros;
 }
@@ -53,17 +63,28 @@ export function probesOf(
     ...eventsNamed(events, "fault").map(({ at }) => at),
     ...faultsOf(events).map(({ at }) => at),
   ].sort((left, right) => left - right);
+  const holds = pausesIn(events.filter(isFlushHold));
+  const stops = pausesIn(events.filter((event) => !isFlushHold(event)));
   return (sites.length === 0 ? [null] : sites).map((site) => {
     const all = probing.filter((operation) => operation.site === site);
     const acks = all
       .flatMap(({ end }) => (end.kind === "ok" ? end.at : []))
       .sort((left, right) => left - right);
     const baselineLongest = Math.max(longestBaselineGap(acks, lines), period);
-    const pauses = pausesOf(pausesIn(events), all, changes, GAP_FACTOR * baselineLongest);
+    const pauses = pausesOf(stops, all, changes, GAP_FACTOR * baselineLongest);
     const sent = pauses.length === 0 ? all : withoutHeld(all, record.givenUp, pauses);
     const waits = waitsOf(timedWritesOf(sent, record.givenUp), record.baseline, period);
     const replies = againstBoots(all, acks, boots, waits.usualUs + waits.baselineLongest);
-    return { site, sent, givenUp: record.givenUp, ...replies, waits, pauses, baselineLongest };
+    return {
+      site,
+      sent,
+      givenUp: record.givenUp,
+      ...replies,
+      waits,
+      pauses,
+      holds,
+      baselineLongest,
+    };
   });
 }
 
@@ -98,7 +119,7 @@ function againstBoots(
  * the long baseline gaps of a cold service would excuse its length.
  */
 function gapsOf(
-  { sent, givenUp, acks, pauses }: SiteProbe,
+  { sent, givenUp, acks, pauses, holds }: SiteProbe,
   firstFault: Micros,
   convergedAt: Micros | null,
 ): {
@@ -115,7 +136,9 @@ function gapsOf(
   const inside = acks.filter((ack) => ack <= until);
   const closed = inside.map((to, index) => ({ from: inside[index - 1] ?? start, to }));
   const open = { from: inside.at(-1) ?? start, to: until };
-  const pieces = [...closed, open].flatMap((gap) => outside(gap, pauses));
+  const pieces = [...closed, open]
+    .flatMap((gap) => outside(gap, pauses))
+    .map((gap) => withoutHolds(gap, holds));
   const failed = sent.filter(({ op, invokedAt, end }) => {
     if (invokedAt < open.from || end.kind === "ok") return false;
     return (end.kind === "fail" ? end.at : (givenUp.get(op) ?? Infinity)) <= until;

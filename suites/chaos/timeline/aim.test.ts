@@ -28,8 +28,16 @@ await t.test("each flush is hit alone, and then under the crowd", async (t) => {
 });
 
 await t.test("so are those of background work, and each of 14", async (t) => {
-  t.same((await aimAt({ write: JOB }, 6)).crashes, ["order", "done-", "result"]);
+  t.same((await aimAt({ write: JOB }, 8)).crashes, ["order", "order", "done-", "result"]);
   t.same((await aimAt({ write: [...FOURTEEN, "reply"] }, 28)).crashes, FOURTEEN);
+});
+
+await t.test("so is the moment between a reply and the flush that it promises", async (t) => {
+  const { crashes, events } = await aimAt({ write: [400, "reply", 1, "user", "profile"] }, 6);
+  const [first] = eventsNamed(events, "aimed");
+  const aim = aimOf({ at: first?.atInjectUs ?? 0 }, events);
+  t.equal(aim && describeAim(aim), "after the write's reply, and before its first flush");
+  t.same(crashes, ["nothing", "user", "profile"]);
 });
 
 await t.test("idle flushes do not use up the aims", async (t) => {

@@ -111,7 +111,11 @@ function startGuest(guest: ModelGuest) {
   const write = (id: string, ended: (ending: { kind: "ok" | "info" }) => void, index = 0): void => {
     const next = (): void => write(id, ended, index + 1);
     const step = guest.write[index];
-    if (index === 0) state.inFlight += 1;
+    if (index === 0) {
+      state.inFlight += 1;
+      state.written = "nothing";
+      state.durable = "nothing";
+    }
     if (typeof step === "number") clock.after(1_000 * step, next);
     else if (step === "reply" || step === "fail") {
       state.inFlight -= 1;

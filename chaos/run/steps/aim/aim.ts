@@ -11,7 +11,7 @@ import type { FieldsOf } from "../../../../harness/record/events.ts";
 import type { Micros } from "../../../../harness/record/types.ts";
 import type { LoneStatus } from "../../../../harness/rig/client.ts";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
-import type { FlushHold, FlushWatch } from "../../../../node/core/machine/flush-watch.ts";
+import type { FlushWatch } from "../../../../node/core/machine/flush-watch.ts";
 import { isFaultStep, type PlanStep } from "../../../plan/steps.ts";
 import { awaitInstant, deadlineOf, type SeriesRun } from "../series.ts";
 import { type CrashPoint, choosePoint, crashPointsOf, markedIn } from "./points.ts";
@@ -22,6 +22,7 @@ import { followFlushes, type Watch } from "./watch.ts";
 const QUIET_US = 2_000_000;
 /** A guest that is not quiet by then flushes without writes. */
 const QUIET_WITHIN_US = 3 * QUIET_US;
+const REPLY_WITHIN_US = 500_000;
 /** For one fault, with the rehearsal. A foreign flush spoils a write, and as a rehearsal the next. */
 const LONE_WRITES_MAX = 4;
 
@@ -92,7 +93,8 @@ export class Aimer {
     const { held, hasExpired } = attempt.watch?.seen() ?? {};
     const fromAtUs = attempt.pausedAt ?? held?.at;
     const toAtUs = attempt.pauseEndsAt ?? faultAt ?? rig.now();
-    if (fromAtUs !== undefined && fromAtUs < toAtUs) rig.report("aim-pause", { fromAtUs, toAtUs });
+    if (fromAtUs !== undefined && fromAtUs < toAtUs)
+      rig.report("aim-pause", { fromAtUs, toAtUs, isHold: attempt.pausedAt === undefined });
     if (faultAt === undefined || attempt.aim === undefined || held === undefined) return;
     const { blocks, wallMs } = held;
     if (hasExpired !== true)
@@ -119,12 +121,11 @@ export class Aimer {
       const point = choosePoint(this.#openPoints(), aimsLeft, random);
       if (point === undefined && this.#rehearsal !== null) return false;
       const isLastTry = writes === LONE_WRITES_MAX - 1;
-      const hold = point && (isLastTry ? loosened(point.hold) : point.hold);
-      const outcome = await this.#writeAlone(attempt, hold);
+      const outcome = await this.#writeAlone(attempt, point && isLastTry ? loosened(point) : point);
       if (outcome === "failed") return false;
       if (outcome === "ended" || point === undefined) continue;
       this.#hit.add(points.indexOf(point));
-      attempt.aim = { flush: points.indexOf(point) + 1, flushes: points.length, isAlone: true };
+      attempt.aim = { flush: point.flush, flushes: flushesOf(points), isAlone: true };
       return true;
     }
     return false;
@@ -147,10 +148,10 @@ export class Aimer {
   }
 
   /** A write whose flush does not come is the new rehearsal. */
-  async #writeAlone(attempt: Attempt, hold?: FlushHold): Promise<"held" | "ended" | "failed"> {
+  async #writeAlone(attempt: Attempt, point?: CrashPoint): Promise<"held" | "ended" | "failed"> {
     const { rig, injections, workload } = this.#run;
     const marker = this.#loneStatus()?.nextValue;
-    const watch = await this.#watch(attempt, { marker, hold });
+    const watch = await this.#watch(attempt, { marker, hold: point?.hold });
     if (watch === null) return "failed";
     const sentAt = rig.now();
     const isHeld = (): boolean => watch.seen().held !== undefined;
@@ -160,6 +161,9 @@ export class Aimer {
     };
     workload.lone?.("write");
     await injections.waitFor(() => isHeld() || ending() !== undefined, deadlineOf(this.#run));
+    // The reply may still be on its way to the client.
+    if (isHeld() && point?.followsReply === true)
+      await injections.waitFor(() => ending() !== undefined, rig.now() + REPLY_WITHIN_US);
     if (isHeld()) return "held";
     const { endedAt: repliedAt = sentAt, isServed = false } = ending() ?? {};
     if (!isServed) {
@@ -181,14 +185,15 @@ export class Aimer {
   /** Holds the next flush's request, so the guest has also sent the replies that precede it. */
   async #holdInCrowd(attempt: Attempt, stepNumber: number): Promise<boolean> {
     const { points = [], tookUs = 0 } = this.#rehearsal ?? {};
-    const flush = (this.#crowdAims % points.length) + 1;
+    const flushes = flushesOf(points);
+    const flush = (this.#crowdAims % flushes) + 1;
     this.#crowdAims += 1;
     if (!(await awaitInstant(this.#run, stepNumber))) return false;
     const hold = { number: flush + 1, isBefore: true };
     const watch = await this.#watch(attempt, { hold });
     if (watch === null) return false;
     await this.#awaitSilence(watch, { from: watch.since + tookUs });
-    attempt.aim = { flush, flushes: points.length, isAlone: false };
+    attempt.aim = { flush, flushes, isAlone: false };
     return watch.seen().held !== undefined;
   }
 
@@ -221,6 +226,11 @@ export class Aimer {
 }
 
 /** For writes that keep taking other courses, the flush's number is enough. */
-function loosened(hold: FlushHold): FlushHold {
-  return hold.number === undefined ? hold : { ...hold, marked: undefined };
+function loosened(point: CrashPoint): CrashPoint {
+  const { hold } = point;
+  return hold.number === undefined ? point : { ...point, hold: { ...hold, marked: undefined } };
+}
+
+function flushesOf(points: readonly CrashPoint[]): number {
+  return points.at(-1)?.flush ?? 0;
 }

@@ -20,14 +20,14 @@ export interface Watch {
 
 /** Call it before the request, since events may overtake the reply. */
 export function followFlushes(rig: Pick<Rig, "events" | "now">): Watch {
-  const seen: Seen = { flushes: [], hasExpired: false };
+  let seen: Seen = { flushes: [], hasExpired: false };
   let last: RunEvent | undefined = rig.events().at(-1);
   return {
     since: rig.now(),
     seen() {
       for (const event of eventsAfter(rig.events(), last)) {
-        // Earlier flushes have their places from the watch before this one.
-        if (isEvent(event, "flush-watch")) seen.flushes.length = 0;
+        // The events before it belong to the previous watch.
+        if (isEvent(event, "flush-watch")) seen = { flushes: [], hasExpired: false };
         if (isEvent(event, "guest-flush")) seen.flushes.push(event);
         if (isEvent(event, "flush-held")) seen.held = event;
         if (isEvent(event, "flush-hold-expired")) seen.hasExpired = true;

@@ -29,7 +29,10 @@ const kill = (ms: number): RunEvent =>
   });
 
 const FAULTS = [kill(1_000), kill(4_000), event(END_MS - 10, "converged")];
-const PAUSED = [...FAULTS, event(4_081, "aim-pause", { fromAtUs: 2e6, toAtUs: 4e6 })];
+const PAUSED = [
+  ...FAULTS,
+  event(4_081, "aim-pause", { fromAtUs: 2e6, toAtUs: 4e6, isHold: false }),
+];
 
 function historyOf(outages: readonly Period[]): readonly HistoryLine[] {
   const lines: HistoryLine[] = [
@@ -63,6 +66,11 @@ await t.test("an aimed fault's downtime counts from the fault, as precisely as a
 
 await t.test("an outage that began before the pause counts in full", async (t) => {
   t.equal(downtimesOf(PAUSED, [...OUTAGES, [1_900, 2_000]])[1], "2402 ± 2");
+});
+
+await t.test("a held flush takes only its own time out of a gap", async (t) => {
+  const hold = event(4_081, "aim-pause", { fromAtUs: 3.9e6, toAtUs: 4e6, isHold: true });
+  t.equal(downtimesOf([...FAULTS, hold])[1], "2202 ± 2");
 });
 
 await t.test("a pool is not charged with the pause", async (t) => {
