@@ -182,7 +182,7 @@ export function requireHostsOf(name: string, topology: ClusterSpec): void {
       });
     } catch (error: unknown) {
       if (!(error instanceof HarnessError)) throw error;
-      if (!origin.isOptional) throw mistake(origin, error.message, error.hint);
+      throw mistake(origin, error.message, error.hint);
     }
   }
 }

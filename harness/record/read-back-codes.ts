@@ -1,6 +1,7 @@
 /**
- * Codes in a history that tell the checker why writes are missing. They come from the final reads
- * of a request file: a user's `.http` file that writes to an application and reads the writes back.
+ * Codes in a history that say why writes are missing. They come from the final reads of a request
+ * file: a user's `.http` file that writes to an application and reads the writes back. Checkers
+ * depend on them only in a record before 0.12.0, which has no `details.answers`.
  */
 
 /** Starts the error of a read that could not show a write, even if that write is stored. */

@@ -5,11 +5,10 @@
  *
  * The probe is the client that writes at a fixed rate to measure downtime.
  */
-import { isThisMachine } from "../docker/file/published.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
-import { RequestLoad, type RequestSetting } from "./requests/load.ts";
+import { PERIOD_MS, RequestLoad, type RequestSetting } from "./requests/load.ts";
 import { unverifiableIn } from "./requests/sending/setup-record.ts";
 import { isRequestFile, type Origin, requestFileAt } from "./requests/syntax/file.ts";
 import type { SentInputs } from "./requests/syntax/inputs.ts";
@@ -50,8 +49,7 @@ const OF_URL: WorkloadTraits = { replacesProbe: true, probePeriodMs: 10, data: "
 function ofRequestFile(path: string): WorkloadTraits {
   return {
     replacesProbe: true,
-    // Each request stores something, so it costs more than a request to a plain URL.
-    probePeriodMs: 20,
+    probePeriodMs: PERIOD_MS,
     data: "ids",
     // The start verifies that writes can be read back, which may wait for the application's queues.
     startMs: 600_000,
@@ -80,11 +78,8 @@ export function addressOfUrl(url: string): Address {
 }
 
 /** The hosts that the requests of a file or a URL go to, other than the cluster itself. */
-export function originsOf(workload = "", which: "all" | "required" = "all"): readonly Address[] {
-  const all = traitsOf(workload).requests?.origins() ?? [];
-  // An optional read may name a port of this machine that no service publishes.
-  const isWanted = (url: string) => which === "all" && !isThisMachine(addressOfUrl(url).address);
-  const lines = all.filter(({ text, isOptional }) => !isOptional || isWanted(text));
+export function originsOf(workload = ""): readonly Address[] {
+  const lines = traitsOf(workload).requests?.origins() ?? [];
   const urls = isUrl(workload) ? [workload] : lines.map(({ text }) => text);
   return urls.map(addressOfUrl).filter(({ address }) => address !== CLUSTER_HOST);
 }

@@ -225,7 +225,7 @@ async function startWithApplication(
   const transfer = { project, image, limitMB, isShared };
   const copies = await prepareCopies(transfer);
   const file = fileWith(copies);
-  const origins = originsOf(workload, "required");
+  const origins = originsOf(workload);
   const members = guest.members.map(({ name }) => name);
   const setup = { members, file, origins, startMs, onProgress, signal };
   const application = new Application(project, setup);

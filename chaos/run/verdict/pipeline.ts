@@ -5,6 +5,8 @@
 
 import type { RawResult } from "../../../harness/check/checker.ts";
 import { concernOf, GATE_CONCERNS, isAboutRecovery } from "../../../harness/check/concerns.ts";
+import { readsOf } from "../../../harness/check/requests/readings.ts";
+import { isKeyValue } from "../../../harness/check/shared/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
@@ -88,8 +90,11 @@ function withdrawn(
   if (setup.data === "none") return notJudged(name, "an HTTP workload checks no data");
   if (setup.data === "ids") {
     if (name === "linearizability") return notJudged(name, "a request file reads only at the end");
-    const hasRead = all.every(({ f }) => f !== "ping");
-    return hasRead ? undefined : notJudged(name, "the file has no request named read");
+    if (all.some(({ f }) => f === "ping"))
+      return notJudged(name, "the file has no request named read");
+    const reads = readsOf(all.filter(isKeyValue));
+    const hasOnlyInvariants = reads.length > 0 && reads.every(({ by }) => by === "invariant");
+    return hasOnlyInvariants ? notJudged(name, "no read follows a single write") : undefined;
   }
   if (!setup.canWrite) return notJudged(name, "only the workload's own checkers saw its data");
   if (name !== "durability" || verdict !== "pass" || !isModulePath(plan.workload.name)) return;

@@ -1,6 +1,7 @@
 /** The part of a verdict that depends on the system under test. */
 
 import { describeTally, tallyFaults } from "../../../harness/check/fault-tally.ts";
+import { describeEndedLogins } from "../../../harness/check/requests/logins.ts";
 import type { Operation } from "../../../harness/check/shared/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
@@ -50,9 +51,11 @@ export function checkSystem(
   const hasTally = setup.isRandomOnServer && plan.steps.length > 0;
   const added = [...(hasTally ? [tally] : []), ...omittedLimitNotes(plan)];
   const notes = added.length > 0 ? { notes: [...added, ...(facts.notes ?? [])] } : {};
+  const logins = describeEndedLogins(operations, events);
+  const warnings = logins.length > 0 ? { warnings: [...logins, ...(facts.warnings ?? [])] } : {};
   return {
     checks: [...ofGuest, ...own],
-    system: withApplication({ name, ...facts, ...notes }, evidence),
+    system: withApplication({ name, ...facts, ...notes, ...warnings }, evidence),
     ...outages,
   };
 }

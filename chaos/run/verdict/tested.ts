@@ -10,6 +10,7 @@ const OF_THE_RUN = ["faults", "proxied", "exercised", "unfinished-write", "repli
 /** What users call the checks whose names are not plain. */
 const WORDS = new Map([
   ["durability", "lost writes"],
+  ["consistency", "your invariants"],
   ["convergence", "recovery"],
   ["divergence-at-end", "divergence"],
   ["processes", "exits"],

@@ -13,6 +13,8 @@ const LABELS_MAX = 5;
 export interface Failure {
   readonly at: Micros;
   readonly label: string;
+  /** The login of a request file had ended. */
+  readonly isLoggedOut?: true;
 }
 
 /** The requests that failed before the final reads. */
@@ -24,7 +26,9 @@ export function failuresIn(lines: readonly HistoryLine[]): readonly Failure[] {
   return lines.flatMap((line) => {
     if (!("error" in line) || !sent.has(line.op) || line.at >= end) return [];
     const { at, error } = line;
-    return error.startsWith(ABORTED) || error === "CLOSED" ? [] : { at, label: labelOf(error) };
+    return error.startsWith(ABORTED) || error === "CLOSED"
+      ? []
+      : { at, label: labelOf(error), ...(line.details?.isLoggedOut && { isLoggedOut: true }) };
   });
 }
 

@@ -1,24 +1,33 @@
 /**
- * Atomicity: a write of a request file that was not acknowledged must be shown by all reads, or by
- * none. The durability check covers the writes that were acknowledged.
+ * Atomicity: a write of a request file that was not acknowledged must be whole in all reads, or
+ * absent from all. The durability check covers the writes that were acknowledged.
  */
 import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult } from "../../record/types.ts";
+import { type Fate, isUnanswered, type Reading } from "../requests/readings.ts";
+import { isEarly, unmetBy, wholeRangeOf } from "../requests/showing.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
-import type { Fate, TracedWrite } from "./fates.ts";
+import type { TracedWrite } from "./fates.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "atomicity";
 
 function isUsable({ by, isLeftOut }: ReadDescription): boolean {
-  return by !== "reply" && !isLeftOut;
+  return by !== "reply" && by !== "invariant" && !isLeftOut;
+}
+
+/** Whether the read alone can tell a part of a write from the whole: by an `@expect`, or by rows. */
+function showsParts(read: ReadDescription): boolean {
+  const { by, expects = [] } = read;
+  return by === "listing" ? wholeRangeOf(read).least > 1 : expects.length > 1;
 }
 
 export function canShowHalfDone(reads: readonly ReadDescription[]): boolean {
   const usable = reads.filter(isUsable);
-  return usable.length >= 2 && !usable.every(({ isEarly }) => isEarly);
+  const late = usable.filter((read) => !isEarly(read));
+  return late.length > 0 && (usable.length >= 2 || late.some(showsParts));
 }
 
 /** @param reads not empty */
@@ -28,7 +37,6 @@ export function checkAtomicity(
   faults: readonly FaultSpan[],
 ): CheckResult {
   const usable = reads.filter(isUsable);
-  if (!canShowHalfDone(reads)) return notJudged(name, adviceOn(reads, usable.length));
   const open = writes.filter(({ isAcknowledged }) => !isAcknowledged);
   const withFate = (wanted: Fate): readonly TracedWrite[] =>
     open.filter(({ fate }) => fate === wanted);
@@ -36,22 +44,20 @@ export function checkAtomicity(
   const halfDone = withFate("half-done");
   const [first] = halfDone;
   if (first !== undefined) {
-    const where =
-      first.partlyShownBy.length > 0
-        ? `only partly in ${quotedNames(first.partlyShownBy)}`
-        : `in ${quotedNames(first.shownBy)} but not in ${quotedNames(first.missedBy)}`;
-    const example = `id ${first.id}, ${describeFaultOf(first, faults)}, is ${where}`;
+    const example = `id ${first.id}, ${describeFaultOf(first, faults)}, is ${describeParts(first)}`;
     const why = `${grouped(halfDone.length)} of ${total} half done; e.g. ${example}`;
     return { name, verdict: "fail", why };
   }
-  const unread = open.filter(({ unanswered }) => unanswered.length > 0);
+  if (!canShowHalfDone(reads)) return notJudged(name, adviceOn(reads, usable.length));
+  const unread = open.filter(({ readings }) => readings.some(isUnanswered));
   if (unread[0] !== undefined) {
-    const { id, unanswered, error = "" } = unread[0];
-    const example = `id ${id} by ${quotedNames(unanswered)}: ${error.replace(UNREADABLE, "")}`;
+    const unanswered = unread[0].readings.filter(isUnanswered);
+    const error = unanswered[0]?.error?.replace(UNREADABLE, "") ?? "";
+    const example = `id ${unread[0].id} by ${namesIn(unanswered)}: ${error}`;
     const why = `${grouped(unread.length)} of ${total} could not be read; e.g. ${example}`;
     return { name, verdict: "unknown", why };
   }
-  const compared = open.filter(({ shownBy, missedBy }) => shownBy.length + missedBy.length > 1);
+  const compared = open.filter(({ readings }) => isCompared(readings));
   const names = quotedNames(usable.map((read) => read.name));
   if (open.length === 0) return checkRetried(writes, names);
   if (compared.length === 0) return notJudged(name, `${total}, none sent in full and read back`);
@@ -62,11 +68,34 @@ export function checkAtomicity(
   return { name, verdict: "pass", why: `${total}, none half done in ${names}: ${fates}` };
 }
 
+function namesIn(readings: readonly Reading[]): string {
+  return quotedNames(readings.map(({ read }) => read.name));
+}
+
+function isCompared(readings: readonly Reading[]): boolean {
+  return readings.length > 1 || readings.some(({ read }) => showsParts(read));
+}
+
+/** Completes "the write is …", for one that is half done. */
+export function describeParts({
+  readings,
+  shownBy,
+  missedBy,
+}: Pick<TracedWrite, "readings" | "shownBy" | "missedBy">): string {
+  const parts = readings.filter(({ showing }) => showing === "part" || showing === "destroyed");
+  const [first] = parts;
+  if (first === undefined) return `in ${quotedNames(shownBy)} but not in ${quotedNames(missedBy)}`;
+  if (first.showing === "destroyed") return `unreadable in ${namesIn([first])} (${first.error})`;
+  const unmet = first.answer === undefined ? [] : unmetBy(first.answer, first.read);
+  if (unmet.length === 0) return `only partly in ${namesIn(parts)}`;
+  return `in ${namesIn([first])}, but breaks @expect ${unmet.join(" and ")}`;
+}
+
 /** Retries may get every interrupted write acknowledged. If one is not whole, another check fails. */
 function checkRetried(writes: readonly TracedWrite[], names: string): CheckResult {
   const retried = writes.filter(({ attempts }) => attempts.length > 1);
-  const isWhole = ({ fate, shownBy }: TracedWrite): boolean =>
-    fate === "acknowledged" && shownBy.length > 1;
+  const isWhole = ({ fate, readings }: TracedWrite): boolean =>
+    fate === "acknowledged" && isCompared(readings);
   if (retried.length === 0 || !retried.every(isWhole))
     return notJudged(name, "every write was acknowledged or refused");
   const why = `${counted(retried.length, "retried write")}, none half done in ${names}`;
@@ -75,12 +104,13 @@ function checkRetried(writes: readonly TracedWrite[], names: string): CheckResul
 
 /** Names the line that would allow the check. */
 function adviceOn(reads: readonly ReadDescription[], usable: number): string {
-  const goal = "half-done writes need two reads";
+  const goal = "half-done writes need an @expect or two reads";
   const byReply = reads.filter(({ by, isLeftOut }) => by === "reply" && !isLeftOut);
   const leftOut = reads.find(({ isLeftOut }) => isLeftOut);
   if (usable >= 2) return `${reads.at(-1)?.at}: add a read that needs the write's last request`;
   if (leftOut !== undefined) return `${goal}: correct "${leftOut.name}" at ${leftOut.at}`;
   const add = 'add a "# @name read-…" for another table or store';
+  if (reads.every(({ by }) => by === "invariant")) return "no read follows a single write";
   if (byReply.length === 0) return `${goal}: after ${reads[0]?.at}, ${add}`;
   const lines = byReply.map(({ at }) => at).join(" and ");
   const change = `${goal} that work without the write's reply: read by {{id}} at ${lines}`;

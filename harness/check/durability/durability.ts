@@ -128,7 +128,9 @@ function summarize(found: {
 
 /** A pass covers only what the reads of a request file look at. */
 function describeReads(reads: readonly ReadDescription[]): string {
-  const used = reads.filter(({ isLeftOut }) => !isLeftOut).map(({ name }) => name);
+  const used = reads
+    .filter(({ isLeftOut, by }) => !isLeftOut && by !== "invariant")
+    .map(({ name }) => name);
   const leftOut = reads
     .filter(({ isLeftOut }) => isLeftOut)
     .map(({ name, at }) => `; "${name}" (${at}) was left out, since it failed before any fault`);

@@ -4,26 +4,19 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import { listValue } from "../linearizability/models.ts";
+import {
+  type Fate,
+  fateOf,
+  finalReadsIn,
+  idOf,
+  isMiss,
+  isThere,
+  type Reading,
+  readsOf,
+} from "../requests/readings.ts";
+import { readingsBy, type Sighting } from "../requests/released.ts";
 import type { Operation } from "../shared/operations.ts";
 import { countsOf } from "../shared/stats.ts";
-import { readsOf } from "./read-back.ts";
-
-export type Fate =
-  /** Acknowledged, perhaps after a retry, and no read misses it. */
-  | "acknowledged"
-  /** Not acknowledged, and every read that could be asked shows it. */
-  | "whole"
-  /** Not acknowledged, and no read shows it. */
-  | "absent"
-  /** One read shows it and another does not, or one shows only a part. */
-  | "half-done"
-  | "doubled"
-  /** Acknowledged, and no read shows it. */
-  | "lost"
-  /** A write of several requests, whose last one may not have arrived. */
-  | "cut"
-  /** Not acknowledged, and a read gave no answer, or none could be asked. */
-  | "unread";
 
 export interface TracedWrite {
   readonly id: string;
@@ -31,52 +24,44 @@ export interface TracedWrite {
   readonly attempts: readonly Operation[];
   readonly isAcknowledged: boolean;
   readonly fate: Fate;
-  /** The names of reads. A workload without named reads has the one read `read`. */
-  readonly shownBy: readonly string[];
-  readonly missedBy: readonly string[];
-  /** Those of `missedBy` that have a part of it. */
-  readonly partlyShownBy: readonly string[];
-  readonly unanswered: readonly string[];
   /** It was sent again, even if each retry was refused. */
   readonly isRetried: boolean;
-  /** A read that has its id twice as often as usual, as it has that of a write that was sent once. */
-  readonly doubtedIn: string | undefined;
-  /** The reads that can tell whether it is stored twice, each with the copies that it shows. */
-  readonly copies: readonly (readonly [read: string, count: number])[];
-  /** The error of its read-back. */
-  readonly error: string | undefined;
+  /** One for each read that was asked. A workload without named reads has the one read `read`. */
+  readonly readings: readonly Reading[];
+  /** The names of reads. */
+  readonly shownBy: readonly string[];
+  readonly missedBy: readonly string[];
 }
 
 type Attempts = [first: Operation, ...retries: Operation[]];
-type Shown = Readonly<Record<string, number | null>>;
 
-interface Sighting {
+interface Sent extends Sighting {
   readonly attempts: Attempts;
-  readonly isRetried: boolean;
-  readonly shown: Shown;
-  readonly partlyShown?: readonly string[] | undefined;
-  readonly error?: string;
-}
-
-/** How often one reply has the id of a write that was sent once. */
-interface Mentions {
-  readonly least: number;
-  readonly most: number;
 }
 
 /** Leaves out writes that were refused, unless a listing shows them. */
 export function traceWrites(operations: readonly Operation[]): readonly TracedWrite[] {
-  const described = readsOf(operations);
-  const sightings = sightingsOf(
-    operations,
-    described.find(({ isLeftOut }) => !isLeftOut)?.name ?? "read",
-  );
-  const reads = new Map(described.map((read) => [read.name, read]));
-  const usual = usualMentions(sightings);
-  return sightings.map((sighting) => trace(sighting, reads, usual));
+  const reads = readsOf(operations);
+  const finalReads = finalReadsIn(operations);
+  const all = sightingsOf(operations, reads.find(({ isLeftOut }) => !isLeftOut)?.name ?? "read");
+  const by = all[0]?.attempts[0].f === "append" ? "listing" : "id";
+  const describe = (name: string): ReadDescription =>
+    reads.find((read) => read.name === name) ?? { name, at: "", by };
+  const summarized = readingsBy(all, describe);
+  return all.map((sent) => {
+    const { attempts, isAcknowledged, isRetried } = sent;
+    const id = idOf(attempts[0]);
+    const isCut = attempts.every(({ details }) => details?.isCut);
+    const readings = isCut ? [] : (finalReads?.readingsOf(id, sent) ?? summarized(sent));
+    const namesOf = (some: readonly Reading[]): string[] => some.map(({ read }) => read.name);
+    const shownBy = namesOf(readings.filter(isThere));
+    const missedBy = namesOf(readings.filter(isMiss));
+    const fate = isCut ? "cut" : fateOf(readings, isAcknowledged);
+    return { id, attempts, isAcknowledged, isRetried, readings, shownBy, missedBy, fate };
+  });
 }
 
-function sightingsOf(operations: readonly Operation[], onlyRead: string): readonly Sighting[] {
+function sightingsOf(operations: readonly Operation[], onlyRead: string): readonly Sent[] {
   const readBacks = new Map<string, Operation>();
   const listed = new Map<string, ReadonlyMap<string, number>>();
   for (const read of operations) {
@@ -88,9 +73,10 @@ function sightingsOf(operations: readonly Operation[], onlyRead: string): readon
   const copiesOf = ({ key, value }: Operation): number => listed.get(key)?.get(value ?? "") ?? 0;
   const { writes, overwritten } = attemptsOf(operations, (write) => copiesOf(write) > 0);
   const retried = new Set(operations.filter(({ isRetry }) => isRetry).map(identityOf));
-  return writes.map((attempts): Sighting => {
+  return writes.map((attempts): Sent => {
     const [first] = attempts;
-    const sent = { attempts, isRetried: retried.has(identityOf(first)) };
+    const isAcknowledged = attempts.some(({ end }) => end.kind === "ok");
+    const sent = { attempts, isAcknowledged, isRetried: retried.has(identityOf(first)) };
     const read = overwritten.has(first.key) ? undefined : readBacks.get(first.key);
     if (read === undefined) return { ...sent, shown: {} };
     const { end, details } = read;
@@ -133,74 +119,4 @@ function attemptsOf(
     byValue.set(identity, attempts);
   }
   return { writes, overwritten };
-}
-
-/**
- * A reply may repeat an id any number of times, and more often for some writes than for others. The
- * writes that were sent once show how often a single copy can appear in each read.
- */
-function usualMentions(sightings: readonly Sighting[]): ReadonlyMap<string, Mentions> {
-  const usual = new Map<string, Mentions>();
-  for (const { attempts, isRetried, shown } of sightings) {
-    if (isRetried || attempts[0].end.kind !== "ok") continue;
-    for (const [name, count] of Object.entries(shown)) {
-      if (!count) continue;
-      const { least, most } = usual.get(name) ?? { least: count, most: count };
-      usual.set(name, { least: Math.min(least, count), most: Math.max(most, count) });
-    }
-  }
-  return usual;
-}
-
-function trace(
-  { attempts, isRetried, shown, partlyShown = [], error }: Sighting,
-  reads: ReadonlyMap<string, ReadDescription>,
-  usual: ReadonlyMap<string, Mentions>,
-): TracedWrite {
-  const [{ f, key, value }] = attempts;
-  const isCut = attempts.every(({ details }) => details?.isCut);
-  const answers = isCut ? [] : Object.entries(shown);
-  const named = (holds: (count: number | null) => boolean): readonly string[] =>
-    answers.filter(([, count]) => holds(count)).map(([name]) => name);
-  const wayOf = (name: string) => (f === "append" ? "listing" : reads.get(name)?.by);
-  const mentionsIn = (name: string): Mentions | undefined =>
-    isRetried && (wayOf(name) === "id" || wayOf(name) === "step") ? usual.get(name) : undefined;
-  const copies = answers.flatMap(([name, count]): TracedWrite["copies"] => {
-    const once = wayOf(name) === "listing" ? 1 : mentionsIn(name)?.most;
-    return count && once !== undefined ? [[name, Math.ceil(count / once)]] : [];
-  });
-  const doubted = answers.find(
-    ([name, count]) => (count ?? 0) >= 2 * (mentionsIn(name)?.least ?? Number.POSITIVE_INFINITY),
-  );
-  const write = {
-    id: f === "append" ? (value ?? "") : key,
-    attempts,
-    isAcknowledged: attempts.some(({ end }) => end.kind === "ok"),
-    shownBy: named((count) => count !== null && count > 0),
-    missedBy: named((count) => count === 0),
-    partlyShownBy: isCut ? [] : partlyShown,
-    isRetried,
-    doubtedIn: doubted?.[0],
-    unanswered: named((count) => count === null),
-    copies,
-    error,
-  };
-  return { ...write, fate: isCut ? "cut" : fateOf(write, reads) };
-}
-
-function fateOf(
-  write: Omit<TracedWrite, "fate">,
-  reads: ReadonlyMap<string, ReadDescription>,
-): Fate {
-  const { isAcknowledged, shownBy, missedBy, partlyShownBy, unanswered, copies } = write;
-  if (partlyShownBy.some((name) => !reads.get(name)?.isEarly)) return "half-done";
-  const isMissed = missedBy.length > 0;
-  // Without a reply, a last request that left no trace may never have arrived.
-  const hasArrived = isAcknowledged || shownBy.some((name) => !reads.get(name)?.isEarly);
-  if (isMissed && hasArrived) return shownBy.length > 0 ? "half-done" : "lost";
-  if (copies.some(([, count]) => count > 1)) return "doubled";
-  if (isAcknowledged) return "acknowledged";
-  if (unanswered.length > 0) return "unread";
-  if (shownBy.length > 0) return hasArrived ? "whole" : "cut";
-  return isMissed ? "absent" : "unread";
 }

@@ -1,9 +1,10 @@
 /** Lists, for each fault, the writes that it interrupted and what became of them. */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { sentAtOf } from "../clients/held-slots.ts";
+import type { Fate } from "../requests/readings.ts";
 import { type FaultInstant, faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
-import { type Fate, type TracedWrite, traceWrites } from "./fates.ts";
+import { type TracedWrite, traceWrites } from "./fates.ts";
 
 export interface InterruptedWrite extends Pick<TracedWrite, "id" | "shownBy" | "missedBy"> {
   /** The attempt that was interrupted. */

@@ -1,8 +1,18 @@
 /** Decides whether each acknowledged write was still present at its last read-back. */
-import { DESTROYED, NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
+import { DESTROYED, NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
+import { isStalled } from "../requests/read-state.ts";
+import {
+  finalReadsIn,
+  idOf,
+  isMiss,
+  isUnanswered,
+  type Reading,
+  readsOf,
+} from "../requests/readings.ts";
+import { unmetBy } from "../requests/showing.ts";
 import type { Operation } from "../shared/operations.ts";
 
 export type WriteOutcome =
@@ -19,6 +29,8 @@ export type WriteOutcome =
       readonly isStalled?: true;
       /** `found` is the error with which its read keeps failing. */
       readonly isDestroyed?: true;
+      /** What each read of a request file shows of it. Absent in a record before 0.12.0. */
+      readonly readings?: readonly Reading[];
     }
   /** Every read-back failed or got no reply. */
   | { readonly kind: "unanswered"; readonly errors: readonly string[] }
@@ -40,7 +52,8 @@ export interface AcknowledgedWrite {
 export function checkWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);
-  const isStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
+  const finalReads = finalReadsIn(operations);
+  const hasStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
   const by = readsOf(operations);
   const kept: WriteOutcome = by.length === 0 ? KEPT : { kind: "kept", by };
   const checked: AcknowledgedWrite[] = [];
@@ -49,18 +62,17 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
     if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
     const use = keys.get(key);
     const isChecked = use !== undefined && (f === "append" || use.writes <= 1);
-    const found = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
-    const outcome = isStalled && found.kind === "lost" ? { ...found, isStalled } : found;
+    const readings = finalReads?.readingsOf(idOf(operation), ACKNOWLEDGED);
+    let outcome = UNCHECKED;
+    if (isChecked && readings !== undefined) outcome = outcomeOfReadings(readings, operation, use);
+    else if (isChecked) outcome = outcomeOf(operation, end.at, use);
+    if (hasStalled && outcome.kind === "lost") outcome = { ...outcome, isStalled: true };
     checked.push({ operation, ackedAt: end.at, outcome: outcome === KEPT ? kept : outcome });
   }
   return checked;
 }
 
-/** The reads of a request file. Empty for any other workload, and for a record before 0.11.0. */
-export function readsOf(operations: readonly Operation[]): readonly ReadDescription[] {
-  return operations.find(({ details }) => details?.reads !== undefined)?.details?.reads ?? [];
-}
-
+const ACKNOWLEDGED = { isAcknowledged: true, isRetried: false };
 const KEPT: WriteOutcome = { kind: "kept" };
 const UNCHECKED: WriteOutcome = { kind: "unchecked" };
 
@@ -88,6 +100,44 @@ function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
 
 function isWrite({ f }: Operation): boolean {
   return f === "write" || f === "cas";
+}
+
+/** One read that misses the write decides, even if another gave no answer. */
+function outcomeOfReadings(
+  readings: readonly Reading[],
+  write: Operation,
+  use: KeyUse,
+): WriteOutcome {
+  const [read] = use.reads;
+  if (read === undefined || readings.length === 0) return UNCHECKED;
+  const misses = readings.filter(isMiss);
+  const miss = misses.find(({ showing }) => showing !== "destroyed") ?? misses[0];
+  if (miss === undefined) {
+    const errors = readings.filter(isUnanswered).map(({ read: { name }, showing, error }) => {
+      const code = showing === "unreadable" ? UNREADABLE : "";
+      return `${code}${readings.length > 1 ? `${name}: ` : ""}${error}`;
+    });
+    return errors.length === 0 ? KEPT : { kind: "unanswered", errors };
+  }
+  return {
+    kind: "lost",
+    seenAt: read.invokedAt,
+    found: describeMiss(miss, write),
+    readings,
+    ...(readings.length > 1 && { missedBy: misses.map(({ read: { name } }) => name) }),
+    ...(isStalled(miss.read) && { isStalled: true }),
+    ...(miss.showing === "destroyed" && { isDestroyed: true }),
+  };
+}
+
+function describeMiss({ read, showing, answer, error }: Reading, write: Operation): string {
+  if (showing === "destroyed") return JSON.stringify(error);
+  if (showing === "absent" || answer === undefined) {
+    if (answer?.holds[0] === false && Number(answer.status) < 300) return "it undone";
+    return write.f === "append" ? `a list without id ${write.value}` : "nothing";
+  }
+  const unmet = unmetBy(answer, read);
+  return unmet.length === 0 ? "only a part" : `a reply that breaks @expect ${unmet.join(" and ")}`;
 }
 
 /** This error prefix proves that the key has a value of another type. Others prove nothing. */

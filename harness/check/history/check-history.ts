@@ -8,7 +8,9 @@ import type { CheckResult } from "../../record/types.ts";
 import { UsageError } from "../../support/usage-error.ts";
 import { runChecker } from "../checker.ts";
 import { checkDurability } from "../durability/durability.ts";
+import { checkRequestFile } from "../durability/request-file.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
+import { finalReadsIn, readsOf } from "../requests/readings.ts";
 import { type AnyOperation, countOperations, isKeyValue } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
 import type { IsolationLevel } from "../transactions/anomalies.ts";
@@ -76,9 +78,13 @@ function checkKeys(
 ): readonly CheckResult[] {
   const other = history.operations.find((operation) => !isKeyValue(operation))?.workload;
   const why = `the operations of the workload ${other} were not checked: use --model, or check the run's folder`;
+  const operations = history.operations.filter(isKeyValue);
+  const isOfRequestFile = readsOf(operations).length > 0;
   return [
-    checkOrder(history, options),
-    ...(hasReadBack ? [checkDurability(history.operations.filter(isKeyValue), []).check] : []),
+    // A request file reads only at the end, and its raw answers decide.
+    ...(finalReadsIn(operations) === undefined ? [checkOrder(history, options)] : []),
+    ...(hasReadBack ? [checkDurability(operations, []).check] : []),
+    ...(isOfRequestFile ? checkRequestFile(operations, []).filter((it) => !it.isSkipped) : []),
     ...(other === undefined ? [] : [{ name: "completeness", verdict: "unknown", why } as const]),
   ];
 }

@@ -16,7 +16,9 @@ export function applicationMeter(
   if (!eventsNamed(events, "application").some(({ site }) => site != null)) return () => ({});
   const failures = failuresIn(lines);
   const healthyUntil = phaseStart(lines, "fault") ?? 0;
-  const usual = new Set(failures.filter(({ at }) => at < healthyUntil).map(({ label }) => label));
+  // An ended login has a warning of its own.
+  const explained = failures.filter(({ at, isLoggedOut }) => at < healthyUntil || isLoggedOut);
+  const usual = new Set(explained.map(({ label }) => label));
   const during = byTime(failures, ({ at }) => at);
   return ({ stages }, from, to) => {
     const labels = during(from, to).flatMap(({ at, label }) => (at < to ? label : []));

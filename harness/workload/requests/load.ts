@@ -13,15 +13,16 @@ import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
 import type { Choice, KeyValueChoice } from "../history/choice.ts";
 import type { Recorder, Slot } from "../history/recorder.ts";
-import { confirm, firstWrite, prove } from "./proof/proof.ts";
+import { firstWrite } from "./proof/first-write.ts";
+import { confirm, prove } from "./proof/proof.ts";
 import type { WithCopy } from "./read-back/capacity.ts";
-import { readAll } from "./read-back/final-reads.ts";
+import { ReadBack } from "./read-back/final-reads.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
-import { recordFindings } from "./read-back/recorded-reads.ts";
+import { recordAnswers } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
 import { Application, type Write } from "./sending/application.ts";
 import { nextId } from "./sending/ids.ts";
-import { READ_TIMEOUT_MS, type Reader } from "./sending/search.ts";
+import { READ_TIMEOUT_MS, type Reader } from "./sending/reader.ts";
 import type { SetupRecord } from "./sending/setup-record.ts";
 import { Writer } from "./sending/writer.ts";
 import type { RequestFile } from "./syntax/file.ts";
@@ -34,6 +35,8 @@ import type { Read } from "./syntax/request.ts";
 export const DRAIN_MS = 70_000;
 /** The same wait without a fault. Nothing is redelivered, and a wrong read should fail soon. */
 const LAG_MS = 10_000;
+/** Each write stores something, so it costs more than a request to a plain URL. */
+export const PERIOD_MS = 20;
 /** Bounds the memory of a load that only writes. */
 const UNREAD_MAX = 10_000;
 
@@ -47,6 +50,7 @@ export interface RequestSetting {
   readonly prefix?: string;
   readonly options?: WorkloadOptions | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly probePeriodMs?: number | undefined;
   readonly warmsEmulator?: boolean | undefined;
   readonly earlierSetup?: SetupRecord | undefined;
   /** The application restarts after `prove`, and another process continues. */
@@ -66,10 +70,8 @@ const knownByDeployment = new WeakMap<object, Known>();
 export function setupSentTo(identity: object): SetupRecord | undefined {
   const known = knownByDeployment.get(identity);
   if (known?.precedesRestart !== true) return known?.application.setupRecord;
-  const { setupRecord, lessons, reads, file } = known.application;
-  // A read that was left out may need more time than it had.
-  const isWhole = known.isProven && reads.length === file.reads.length;
-  return isWhole ? { ...setupRecord, lessons } : setupRecord;
+  const { setupRecord, lessons } = known.application;
+  return known.isProven ? { ...setupRecord, lessons } : setupRecord;
 }
 
 export class RequestLoad {
@@ -110,6 +112,7 @@ export class RequestLoad {
       target,
       recorder,
       choiceOf: (id) => this.#choiceOf(id),
+      lockMs: Math.max(DRAIN_MS, this.#drainMs),
       onAcknowledged: () => {
         // Under an emulator, a read must not add to the writes that wait.
         if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
@@ -118,9 +121,15 @@ export class RequestLoad {
     });
   }
 
+  get #listings(): readonly Read[] {
+    const { application } = this.#reader;
+    return application.file.reads.filter(
+      (read) => application.habitsOf(read).description.by === "listing",
+    );
+  }
+
   get #isOneListing(): boolean {
-    const { reads } = this.#reader.application;
-    return reads.length === 1 && reads[0]?.by === "listing";
+    return this.#reader.application.file.reads.length === 1 && this.#listings.length === 1;
   }
 
   /**
@@ -146,7 +155,7 @@ export class RequestLoad {
     if (target.deployment?.startCopy !== undefined) return;
     // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
     const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
-    for (const read of known.application.reads.filter(({ by }) => by === "listing")) {
+    for (const read of this.#listings) {
       const watcher = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(watcher, read));
     }
@@ -185,7 +194,7 @@ export class RequestLoad {
   readEndpoint(cluster: Endpoint): Endpoint {
     return requestEndpoint(cluster, async (via) => {
       const { application } = this.#reader;
-      const [read] = application.reads;
+      const [read] = application.file.reads;
       const write = this.#unread.pop() ?? this.#read.shift();
       if (read === undefined || write === undefined)
         return { kind: "fail", error: "there is no write to read" };
@@ -195,7 +204,7 @@ export class RequestLoad {
     });
   }
 
-  /** Call it once the load has stopped. No retry is sent afterwards. */
+  /** Call it once the load has stopped. Only `readBack` sends further retries. */
   finishRetries(deadline: Micros): Promise<void> {
     return this.#writer.finish(deadline);
   }
@@ -207,12 +216,10 @@ export class RequestLoad {
    */
   async readBack(slot: Slot, onProgress: (line: string) => void = () => undefined): Promise<void> {
     const { application } = this.#reader;
-    if (application.reads.length === 0) return;
-    this.#writer.close();
-    const acknowledged = [...this.#writer.acknowledged];
-    const list = this.#isOneListing ? { key: this.#listKey, ids: this.#writer.ids } : undefined;
-    const open = list === undefined ? this.#writer.open : [];
-    const findings = await readAll(acknowledged, open, {
+    if (application.file.reads.length === 0) return;
+    await this.#writer.outlastLocks(onProgress);
+    const writes = [...this.#writer.acknowledged, ...this.#writer.open];
+    const readBack = new ReadBack(writes, {
       reader: this.#reader,
       drainMs: this.#drainMs,
       readyMs: this.#readyMs,
@@ -221,7 +228,9 @@ export class RequestLoad {
       withCopy: this.#withCopy,
       onProgress,
     });
-    if (!this.#isClosed) recordFindings(slot, findings, { application, acknowledged, open, list });
+    await readBack.run();
+    const listKey = this.#isOneListing ? this.#listKey : undefined;
+    if (!this.#isClosed) recordAnswers(slot, readBack, writes, listKey);
   }
 
   /** Tests whether the faults have cost the application some of its capacity. Call it last. */
@@ -252,6 +261,7 @@ export class RequestLoad {
       isEmulated: this.#setting.warmsEmulator === true,
       // A `drainMs` set by the user may mean a slow pipeline, so it also applies without a fault.
       lagMs: this.#drainMs === DRAIN_MS ? LAG_MS : this.#drainMs,
+      rate: 1_000 / (this.#setting.probePeriodMs ?? PERIOD_MS),
       now: () => clock.now() / 1_000,
       pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
       isClosed,

@@ -43,9 +43,8 @@ export function readLiveRequests(
   const files = Object.keys({ ...inputs.files, ...inputs.binaries });
   for (const path of files) requireReadable(path);
   const stack = { nodes: nodesOf(config) };
-  // A live cluster sends no read, so an optional one cannot make it fail.
   const targets = origins
-    .filter(({ text, isOptional }) => !isOptional && addressOfUrl(text).address !== CLUSTER_HOST)
+    .filter(({ text }) => addressOfUrl(text).address !== CLUSTER_HOST)
     .map((origin) => targetOf(origin, stack));
   return {
     file,

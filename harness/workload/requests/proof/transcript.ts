@@ -6,7 +6,7 @@
 import { HarnessError, type HarnessErrorCode } from "../../../support/errors.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import type { Exchange } from "../sending/application.ts";
-import type { Reader } from "../sending/search.ts";
+import type { Reader } from "../sending/reader.ts";
 import { hasErrors } from "../syntax/expectations.ts";
 import { mapLeaves, parseJson } from "../syntax/json.ts";
 import { SEE_REFERENCE } from "../syntax/mistake.ts";

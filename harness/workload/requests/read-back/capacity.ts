@@ -1,21 +1,25 @@
 /**
- * Decides whether a listing, a read that returns all writes, has reached a size limit.
- * missing-writes.ts asks when a new write does not show in it. A size limit and a hung worker look
- * the same, so the same number of writes goes to a fresh copy of the system that no fault has hit.
+ * Tries a listing, a read that returns all writes, on a fresh copy of the system that no fault has
+ * hit. After the faults, a size limit looks like a hung worker, and a listing that has grown too
+ * long like one that is broken. The copy tells them apart.
  */
+import type { ReadControls } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
-import { firstWrite } from "../proof/proof.ts";
+import { firstWrite } from "../proof/first-write.ts";
 import type { Write } from "../sending/application.ts";
-import { entriesIn, type Listing, nextId } from "../sending/ids.ts";
-import { inParallel, RETRY_MS, type Reader, Search } from "../sending/search.ts";
+import { entriesIn, nextId } from "../sending/ids.ts";
+import { awaitShown, Inquiry } from "../sending/inquiry.ts";
+import { inParallel, RETRY_MS, type Reader } from "../sending/reader.ts";
 import type { Read } from "../syntax/request.ts";
 
 /** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */
 export type WithCopy = <Result>(use: (copy: Reader) => Promise<Result>) => Promise<Result>;
 
-export type Capacity =
-  | { readonly kind: "has-room" | "full" }
-  | { readonly kind: "undecided"; readonly why: string };
+export interface Trial {
+  readonly withCopy: WithCopy;
+  readonly readyMs: number;
+  readonly onProgress: (line: string) => void;
+}
 
 /** The entries that a listing has shown without a fault, and whether that was its limit. */
 const measured = new WeakMap<Read, { readonly entries: number; readonly isLimit: boolean }>();
@@ -23,54 +27,41 @@ const measured = new WeakMap<Read, { readonly entries: number; readonly isLimit:
 /** Writes beyond the listing's size, so that an occasional dropped write does not decide. */
 const EXTRA_WRITES = 10;
 
-export interface Trial {
-  readonly read: Read;
-  readonly withCopy: WithCopy;
-  readonly readyMs: number;
-  readonly onProgress: (line: string) => void;
-}
-
-export async function capacityOf(listing: Listing, trial: Trial): Promise<Capacity> {
-  const entries = entriesIn(listing);
-  let known = measured.get(trial.read);
-  if (known === undefined || (known.entries <= entries && !known.isLimit)) {
-    trial.onProgress(
-      "a new write is not listed: testing the read on a fresh copy, without a fault",
-    );
-    try {
-      const shown = await trial.withCopy((copy) => fill(copy, listing, trial));
-      known = { entries: shown, isLimit: shown <= entries };
-    } catch (error: unknown) {
-      return { kind: "undecided", why: messageOf(error).split("\n")[0] ?? "" };
-    }
-    measured.set(trial.read, known);
-  }
-  return { kind: known.entries > entries ? "has-room" : "full" };
-}
-
-/** Writes more than the listing holds, and returns the entries that the copy then shows. */
-async function fill(copy: Reader, listing: Listing, trial: Trial): Promise<number> {
-  const { search, writes } = await writeAndRead(copy, listing.counts.size + EXTRA_WRITES, trial);
-  // The copy has no duplicates, which would otherwise make the other listing seem the longer.
-  return search.notFound(writes).length === 0
-    ? Math.max(entriesIn(search.listing), entriesIn(listing) + 1)
-    : entriesIn(search.listing);
-}
-
-/**
- * Stores `wanted` writes in a fresh copy, and looks for them.
- * @throws Error if the copy does not take them, or its read fails
- */
-export async function writeAndRead(
-  copy: Reader,
-  wanted: number,
+/** @param writes how many to send. Default: a few more than the listing shows */
+export async function tryOnCopy(
+  { read, listing }: Inquiry,
+  writes: number | undefined,
   trial: Trial,
-): Promise<{ readonly search: Search; readonly writes: readonly Write[] }> {
-  const { application, via, lagMs } = copy;
-  const writes: Write[] = [(await firstWrite(copy, trial.readyMs)) ?? []].flat();
+): Promise<NonNullable<ReadControls["onCopy"]>> {
+  const known = measured.get(read);
+  const listed = entriesIn(listing);
+  if (writes === undefined && known !== undefined && (known.isLimit || known.entries > listed))
+    return { entries: known.entries };
+  trial.onProgress(`testing ${read.name} on a fresh copy, without a fault`);
+  try {
+    const wanted = writes ?? listing.counts.size + EXTRA_WRITES;
+    const { entries, isWhole } = await trial.withCopy((copy) => fill(copy, read, wanted, trial));
+    // The copy has no duplicates, which would otherwise make the other listing seem the longer.
+    const reached = isWhole ? Math.max(entries, listed + 1) : entries;
+    measured.set(read, { entries: reached, isLimit: reached <= listed });
+    return { entries: reached };
+  } catch (error: unknown) {
+    return { error: messageOf(error).split("\n")[0] ?? "" };
+  }
+}
+
+/** @throws Error if the copy does not take the writes, or its read fails */
+async function fill(
+  copy: Reader,
+  read: Read,
+  wanted: number,
+  { readyMs }: Trial,
+): Promise<{ readonly entries: number; readonly isWhole: boolean }> {
+  const { application, via } = copy;
+  const writes: Write[] = [(await firstWrite(copy, readyMs)) ?? []].flat();
   let acknowledgedAt = copy.now();
+  const mayGoOn = (): boolean => !copy.isClosed() && copy.now() <= acknowledgedAt + readyMs;
   let hasGivenUp = false;
-  const mayGoOn = (): boolean => !copy.isClosed() && copy.now() <= acknowledgedAt + trial.readyMs;
   await inParallel(Array.from({ length: wanted }), async () => {
     if (hasGivenUp) return;
     do {
@@ -85,9 +76,10 @@ export async function writeAndRead(
     hasGivenUp = true;
   });
   if (writes.length < wanted) throw new Error(`a fresh copy took only ${writes.length} writes`);
-  const search = new Search(copy, trial.read);
-  await search.drain(writes, lagMs);
-  const [error] = search.errors.values();
+  const inquiry = new Inquiry(copy, read);
+  await awaitShown({ reader: copy, inquiries: [inquiry] }, writes);
+  const { error } = inquiry.answersFor(writes).find((answer) => answer.error) ?? {};
   if (error !== undefined || copy.isClosed()) throw new Error(`on a fresh copy: ${error}`);
-  return { search, writes };
+  const isWhole = writes.every((write) => inquiry.shows(write));
+  return { entries: entriesIn(inquiry.listing), isWhole };
 }

@@ -1,183 +1,286 @@
 /**
- * Asks every read of a `.http` request file for the writes, after the faults. Each read must show
- * the acknowledged writes, and any open write that another read shows. An open write is one that
- * got no acknowledgement. The reads run side by side, so they share the wait for queues.
+ * Asks every read of a `.http` request file for the writes, after the faults, and waits while a
+ * write is not settled. An open write is one that got no acknowledgement. The reads run side by
+ * side, so they share the wait for queues. The result is what they returned, without a judgment.
  */
-import { DESTROYED, UNREADABLE } from "../../../record/read-back-codes.ts";
-import { readProgress } from "../../read-back/read-progress.ts";
-import { learnWhetherEarly } from "../proof/proof.ts";
+import { fateOf, type Reading } from "../../../check/requests/readings.ts";
+import {
+  isFailure,
+  meets,
+  rangeOf,
+  showingOf,
+  wholeRangeOf,
+} from "../../../check/requests/showing.ts";
+import { counted } from "../../../check/shared/wording.ts";
+import type { ReadControls, ReadDescription } from "../../../record/request-details.ts";
+import { PROGRESS_EVERY_MS, readProgress } from "../../read-back/read-progress.ts";
+import { isTracing, statesInvariant } from "../proof/proof.ts";
 import type { Write } from "../sending/application.ts";
-import { IN_FLIGHT, Search, writeOne } from "../sending/search.ts";
+import { entriesIn } from "../sending/ids.ts";
+import {
+  askAll,
+  awaitShown,
+  DRAINS_MAX,
+  distinct,
+  drain,
+  Inquiry,
+  NO_WRITE,
+  type Pending,
+} from "../sending/inquiry.ts";
+import { type Reader, writeSome } from "../sending/reader.ts";
 import type { Read } from "../syntax/request.ts";
-import { render } from "../syntax/variables.ts";
-import { type FailingRead, failingReadOf } from "./failing-reads.ts";
-import { type Absence, type ReadBack, searchFor } from "./missing-writes.ts";
+import { type Trial, tryOnCopy } from "./capacity.ts";
+import type { ListingWatch } from "./listing-watch.ts";
 
-/** What one read says of one write. */
-export interface Answer {
-  /** See `shown` in harness/record/request-details.ts. */
-  readonly count: number | null;
-  /** The read has a part of this open write. `count` is then 0. */
-  readonly isPartial?: true;
-  /** For the history. Present if `count` is null, or if the write is destroyed. */
-  readonly error?: string;
+export interface ReadBackSetting extends Trial {
+  readonly reader: Reader;
+  /** How long to wait for a write that is not whole, after the last one has settled. */
+  readonly drainMs: number;
+  /** The application's count of new logins before the first of the writes. */
+  readonly renewalsBefore: number;
+  /** Empty if the system can be copied. */
+  readonly watches: ReadonlyMap<Read, ListingWatch>;
 }
 
-/** What one read has shown. */
-export interface Findings {
-  readonly read: Read;
-  readonly failing: FailingRead;
-  /** It misses a write that was made after the faults too. */
-  readonly isStalled: boolean;
-  /** Undefined if the read needs a reply that this open write did not get. */
-  readonly answerFor: (write: Write) => Answer | undefined;
-}
+/**
+ * If a count occurs by chance, the further writes would have it this often on average. They then
+ * miss it in under 1 % of runs.
+ */
+const EXPECTED_BY_CHANCE = 5;
 
-interface Inquiry {
-  readonly read: Read;
-  readonly search: Search;
-  /** The open writes that this read can be asked for. */
-  readonly open: readonly Write[];
-  /** The writes that it must show. Undefined before the first search. */
-  required?: readonly Write[];
-  absence?: Absence;
-}
+export class ReadBack {
+  readonly inquiries: readonly Inquiry[];
+  readonly #setting: ReadBackSetting;
+  readonly #writes: readonly Write[];
+  readonly #tracing: readonly Inquiry[];
+  readonly #controls = new Map<Inquiry, ReadControls>();
+  #newWrite: Write | undefined;
 
-type Setting = Omit<ReadBack, "read">;
-
-/** Even the slowest of many reads gets this many requests at a time. */
-const LANES_MIN = 2;
-
-export async function readAll(
-  acknowledged: readonly Write[],
-  open: readonly Write[],
-  how: Setting,
-): Promise<readonly Findings[]> {
-  const { reader } = how;
-  const { reads } = reader.application;
-  const lanes = Math.max(LANES_MIN, Math.floor(IN_FLIGHT / reads.length));
-  const inquiries = reads.map((read): Inquiry => {
-    const search = new Search(reader, read, lanes, open);
-    return { read, search, open: open.filter((write) => search.canAsk(write)) };
-  });
-  const forEach = <Result>(ask: (inquiry: Inquiry) => Promise<Result>) =>
-    Promise.all(inquiries.map(ask));
-  const retried = acknowledged.filter(({ isRetried }) => isRetried);
-  const isCompared = reads.length > 1 && open.length > 0;
-  if (isCompared || retried.length > 0) {
-    // In a queue, a new write comes after the parts and second copies of the others.
-    const last = await writeOne(reader);
-    if (last !== null) await forEach(({ search }) => search.drain([last], reader.lagMs));
+  /** @param writes the acknowledged ones, and the open ones that were sent in full */
+  constructor(writes: readonly Write[], setting: ReadBackSetting) {
+    const { reader } = setting;
+    this.#setting = setting;
+    this.#writes = writes;
+    this.inquiries = reader.application.file.reads.map((read) => new Inquiry(reader, read));
+    this.#tracing = this.inquiries.filter(isTracing);
   }
-  // The proof's cut write may have been in a queue when the proof looked for it.
-  await forEach(({ read }) => learnWhetherEarly(reader, read));
-  const byId = reads.filter(({ by }) => by !== "listing").length;
-  const onRead = readProgress(byId * acknowledged.length, () => reader.now(), how.onProgress);
-  const searchAgain = async (inquiry: Inquiry): Promise<boolean> => {
-    const { read, search } = inquiry;
-    const required = [...acknowledged, ...begunWrites(inquiry, inquiries, how)];
-    const known = new Set(inquiry.required);
-    const isFirst = inquiry.required === undefined;
-    inquiry.required = required;
-    if (!isFirst && search.notFound(required).every((write) => known.has(write))) return false;
-    search.expectMore();
-    inquiry.absence = await searchFor(
-      search,
-      required,
-      { ...how, read },
-      isFirst ? onRead : undefined,
+
+  describe(inquiry: Inquiry): ReadDescription {
+    return { ...inquiry.description, controls: this.#controls.get(inquiry) ?? {} };
+  }
+
+  /** The writes that this read is asked for. An open write may lack a reply that it needs. */
+  askedOf(inquiry: Inquiry, writes = this.#writes): readonly Write[] {
+    if (!isTracing(inquiry)) return [];
+    return writes.filter((write) => !write.isOpen || inquiry.canAsk(write));
+  }
+
+  async run(): Promise<void> {
+    const { reader, onProgress } = this.#setting;
+    const tracing = this.#tracing;
+    const byId = tracing.filter(({ read }) => read.by !== "listing");
+    await this.#writeLast();
+    const total = byId.reduce((sum, inquiry) => sum + this.askedOf(inquiry).length, 0);
+    const onRead = readProgress(total, () => reader.now(), onProgress);
+    for (const inquiry of byId) inquiry.onRead = onRead;
+    await askAll(tracing, (inquiry) => this.askedOf(inquiry));
+    for (const inquiry of byId) inquiry.onRead = undefined;
+    await this.#compareCounts();
+    await this.#awaitSettled();
+    const hasUnsettled = this.inquiries.some((inquiry) => this.#pending(inquiry).length > 0);
+    if (hasUnsettled && !reader.isClosed()) await this.#testReads();
+    for (const inquiry of this.inquiries) this.#noteEnd(inquiry);
+  }
+
+  #note(inquiry: Inquiry, controls: ReadControls): void {
+    this.#controls.set(inquiry, { ...this.#controls.get(inquiry), ...controls });
+  }
+
+  #noteEnd(inquiry: Inquiry): void {
+    const { answers, listing, hasDisplaced, description } = inquiry;
+    const atRest = statesInvariant(inquiry) ? answers.get(NO_WRITE.id) : undefined;
+    const newWrite = this.#newWrite && (answers.get(this.#newWrite.id) ?? atRest);
+    const size = { rows: listing.rows || listing.counts.size, entries: entriesIn(listing) };
+    this.#note(inquiry, {
+      ...(atRest && { atRest }),
+      ...(newWrite && { newWrite }),
+      ...(description.by === "listing" && { size, ...(hasDisplaced && { hasDisplaced }) }),
+    });
+  }
+
+  /**
+   * In a queue, a new write comes after the parts and second copies of the others. It also pushes
+   * them out of a page's newest entries, and an old row out of a listing that is full.
+   */
+  async #writeLast(): Promise<void> {
+    const { reader } = this.#setting;
+    const { application, via } = reader;
+    const { provenWrites, cutWrite } = application;
+    await askAll(this.#tracing, () => provenWrites);
+    for (const inquiry of this.#tracing)
+      this.#note(inquiry, { proven: distinct(inquiry.answersFor(provenWrites)) });
+    await this.#writeNew(1);
+    const isBlind = (inquiry: Inquiry): boolean => !this.#showsNewWrite(inquiry);
+    // To a login that has expired, an application may show an empty list.
+    const renewals = application.renewals;
+    if (this.#tracing.some(isBlind)) await application.renewLogin(via);
+    if (application.renewals > renewals) await this.#writeNew(1);
+    for (const inquiry of this.#tracing) {
+      // The proof's cut write may have been in a queue when the proof asked for it.
+      if (cutWrite === undefined || !inquiry.canAsk(cutWrite)) continue;
+      await inquiry.ask([cutWrite]);
+      const cut = inquiry.answers.get(cutWrite.id);
+      if (cut !== undefined) this.#note(inquiry, { cut });
+    }
+  }
+
+  /** Sends writes that no fault hits, and waits until they have as many rows as those of the proof. */
+  async #writeNew(count: number, inquiries = this.#tracing): Promise<void> {
+    const { reader } = this.#setting;
+    const fresh = await writeSome(reader, count, reader.now() + reader.lagMs);
+    const padding = await writeSome(
+      reader,
+      fresh.length > 0 ? reader.application.lessons.newest : 0,
     );
-    return true;
-  };
-  // While one read waits for its queue, another may get a part of an open write.
-  for (let isSettled = false; !isSettled && !reader.isClosed(); ) {
-    await forEach(({ search, open: own }) => search.awaitAnswers(own));
-    const searched = await forEach(searchAgain);
-    isSettled = !isCompared || !searched.includes(true);
+    const awaited = [...fresh, ...padding.slice(-1)];
+    const isBehind = (inquiry: Inquiry, write: Write): boolean => {
+      const { description, answers } = inquiry;
+      const proven = description.proof?.isUnsteady ? [] : this.#controls.get(inquiry)?.proven;
+      const least = Math.max(rangeOf(proven)?.least ?? 0, wholeRangeOf(description).least);
+      return !inquiry.shows(write) || (answers.get(write.id)?.count ?? 0) < least;
+    };
+    await drain({ reader, inquiries }, (inquiry) =>
+      awaited.filter((write) => inquiry.canAsk(write) && isBehind(inquiry, write)),
+    );
+    if (padding.length > 0) await askAll(inquiries, () => fresh);
+    if (inquiries === this.#tracing) this.#newWrite = fresh.at(-1);
+    for (const inquiry of inquiries) {
+      const { undisturbed = [] } = this.#controls.get(inquiry) ?? {};
+      this.#note(inquiry, {
+        undisturbed: distinct([...undisturbed, ...inquiry.answersFor(fresh)]),
+      });
+    }
   }
-  await askAgainForHalfDone(inquiries);
-  await forEach(({ search, open: own }) => search.countAgain([...retried, ...own]));
-  const used = inquiries.filter((inquiry) => !leaveOutIfFull(inquiry, how));
-  return Promise.all(used.map((inquiry) => findingsOf(inquiry, how)));
-}
 
-async function findingsOf(inquiry: Inquiry, how: Setting): Promise<Findings> {
-  const { read, search, required = [] } = inquiry;
-  const failing = await failingReadOf(search, required, { ...how, read });
-  const isStalled = inquiry.absence?.kind === "stalled";
-  return { read, failing, isStalled, answerFor: answersOf(inquiry, failing, how) };
-}
-
-/** During the wait for the missing parts, the application may have removed the others instead. */
-async function askAgainForHalfDone(inquiries: readonly Inquiry[]): Promise<void> {
-  const missing = new Set(
-    inquiries.flatMap(({ search, required = [] }) => search.notFound(required)),
-  );
-  await Promise.all(
-    inquiries.map(({ search, open }) =>
-      search.askAnew(open.filter((write) => missing.has(write) && search.counts.has(write.id))),
-    ),
-  );
-}
-
-/** An optional listing with a size limit would have failed a longer proof. */
-function leaveOutIfFull({ read, search, absence }: Inquiry, how: Setting): boolean {
-  if (!read.isOptional || !search.hasDisplaced || absence?.kind !== "unreadable") return false;
-  how.reader.application.habitsOf(read).isLeftOut = true;
-  how.onProgress(`warning: ${read.at}: ${absence.why}. ${read.name} is left out`);
-  return true;
-}
-
-/** The open writes that another read shows, or this one in part. */
-function begunWrites(own: Inquiry, all: readonly Inquiry[], how: Setting): readonly Write[] {
-  const { application } = how.reader;
-  const others = all.filter((other) => other !== own && !application.habitsOf(other.read).isEarly);
-  const isShown = (id: number): boolean => others.some(({ search }) => search.counts.has(id));
-  return own.open.filter(({ id }) => isShown(id) || (all.length > 1 && own.search.partial.has(id)));
-}
-
-function answersOf(
-  { read, search, absence, required = [] }: Inquiry,
-  { destroyed }: FailingRead,
-  { reader }: Setting,
-): Findings["answerFor"] {
-  const { rowsPerWrite, hasFixedRows } = reader.application.habitsOf(read);
-  const isUndisturbed = ({ isOpen, isRetried }: Write): boolean => !isOpen && !isRetried;
-  const keepsFixedRows =
-    hasFixedRows === true &&
-    required.filter(isUndisturbed).every(({ id }) => (search.counts.get(id) ?? 0) <= rowsPerWrite);
-  // If no other write has a row too many, one more is a part of a second copy.
-  const round = keepsFixedRows ? Math.ceil : Math.floor;
-  const shared = sharedAddresses(read, required);
-  return (write) => {
-    const { id, doubt, isOpen } = write;
-    if (isOpen && !search.canAsk(write)) return undefined;
-    if (shared.has(id)) return { count: null, error: `${UNREADABLE}${SHARED_ADDRESS}` };
-    const rows = search.counts.get(id);
-    if (rows !== undefined) return { count: Math.max(1, round(rows / rowsPerWrite)) };
-    const ownDoubt = read.by === "reply" ? doubt : undefined;
-    const why = absence?.kind === "unreadable" ? absence.why : ownDoubt;
-    const error = search.errors.get(id) ?? (why && `${UNREADABLE}${why}`);
-    if (destroyed?.has(id)) return { count: 0, error: `${DESTROYED}${error}` };
-    if (error !== undefined) return { count: null, error };
-    return search.partial.has(id) ? { count: 0, isPartial: true } : { count: 0 };
-  };
-}
-
-const SHARED_ADDRESS =
-  "a later write got the same address and has the same bytes. Put {{id}} into the file's name";
-
-/** An application that has lost a file may give its number to the next, which looks the same. */
-function sharedAddresses(read: Read, writes: readonly Write[]): ReadonlySet<number> {
-  const shared = new Set<number>();
-  if (read.content === undefined || read.content.some(({ from }) => from === "id")) return shared;
-  const key = read.parts.filter(({ from }) => from === "id" || from === "write");
-  const owners = new Map<string, number>();
-  for (const { id, picked } of writes) {
-    const address = render(key, id, picked);
-    const earlier = owners.get(address);
-    if (earlier !== undefined) shared.add(earlier);
-    owners.set(address, id);
+  #showsNewWrite(inquiry: Inquiry): boolean {
+    return this.#newWrite !== undefined && inquiry.shows(this.#newWrite);
   }
-  return shared;
+
+  #readingsOf({ id, isOpen }: Write): readonly Reading[] {
+    return this.#tracing.flatMap((inquiry) => {
+      const answer = inquiry.answers.get(id);
+      const read = this.describe(inquiry);
+      return answer === undefined
+        ? []
+        : { read, answer, showing: showingOf(answer, read, !isOpen) };
+    });
+  }
+
+  /** An open write may also be rolled back, so each of its reads is asked again. */
+  readonly #pending: Pending = (inquiry) => {
+    const isBroken = statesInvariant(inquiry) && !inquiry.answersFor([NO_WRITE]).some(meets);
+    const read = this.describe(inquiry);
+    const unsettled = this.askedOf(inquiry).filter((write) => {
+      if (write.isOpen) return !isAtRest(this.#readingsOf(write));
+      const answer = inquiry.answers.get(write.id);
+      return answer !== undefined && showingOf(answer, read, true) !== "whole";
+    });
+    return isBroken ? [NO_WRITE, ...unsettled] : unsettled;
+  };
+
+  async #awaitSettled(): Promise<void> {
+    const { reader, drainMs } = this.#setting;
+    // No wait brings back what a full listing has dropped.
+    const pending: Pending = (inquiry) =>
+      this.#pending(inquiry).filter(
+        (write) => write === NO_WRITE || (!inquiry.hasDisplaced && inquiry.canAsk(write)),
+      );
+    const onWait = this.#progressOf(pending);
+    const wait = { reader, inquiries: this.inquiries, patienceMs: drainMs, onWait };
+    const open = this.#writes.filter(({ isOpen }) => isOpen);
+    const awaited = new Set<Write>();
+    for (;;) {
+      const added = this.inquiries.flatMap(pending).filter((write) => !awaited.has(write));
+      if (added.length === 0 || reader.isClosed()) return;
+      for (const write of added) awaited.add(write);
+      if (!(await drain(wait, pending))) break;
+      if (added.every((write) => write === NO_WRITE)) return;
+      if (!this.inquiries.flatMap(pending).includes(NO_WRITE)) awaited.delete(NO_WRITE);
+      // During the wait, a write that was absent may have appeared in part.
+      await askAll(this.#tracing, (inquiry) => this.askedOf(inquiry, open));
+      await askAll(this.inquiries.filter(statesInvariant), () => [NO_WRITE]);
+    }
+    for (const inquiry of this.#tracing) this.#note(inquiry, { gaveUpMs: DRAINS_MAX * drainMs });
+  }
+
+  #progressOf(pending: Pending): (leftMs: number) => void {
+    const { reader, onProgress } = this.#setting;
+    let reportedAt = Number.NEGATIVE_INFINITY;
+    return (leftMs) => {
+      if (reader.now() < reportedAt + PROGRESS_EVERY_MS) return;
+      reportedAt = reader.now();
+      const writes = new Set(this.inquiries.flatMap(pending));
+      const hasInvariant = writes.delete(NO_WRITE);
+      const what = [
+        writes.size > 0 && counted(writes.size, "write"),
+        hasInvariant && "an invariant",
+      ];
+      onProgress(
+        `waiting up to ${Math.ceil(leftMs / 1_000)} s for ${what.filter(Boolean).join(" and ")} to settle (--workload-option drainMs)`,
+      );
+    };
+  }
+
+  /** A count that differs from the proof's may do so without any fault. More new writes show that. */
+  async #compareCounts(): Promise<void> {
+    const oddOf = (inquiry: Inquiry): number => {
+      const read = this.describe(inquiry);
+      const answers = inquiry.answersFor(this.#writes).filter(meets);
+      return answers.filter((it) => ["more", "part"].includes(showingOf(it, read, true))).length;
+    };
+    const inquiries = this.#tracing.filter((inquiry) => oddOf(inquiry) > 0);
+    if (inquiries.length === 0) return;
+    const { length } = this.#writes;
+    const size = Math.ceil((EXPECTED_BY_CHANCE * length) / Math.min(...inquiries.map(oddOf)));
+    await this.#writeNew(Math.min(size, length), inquiries);
+  }
+
+  /** Finds out with one more write whether the reads still work. */
+  async #testReads(): Promise<void> {
+    const { reader, renewalsBefore, watches } = this.#setting;
+    const { application, via } = reader;
+    await this.#writeNew(1);
+    const newWrite = this.#newWrite;
+    if (newWrite === undefined) return;
+    const failedOf: Pending = (inquiry) =>
+      this.#pending(inquiry).filter(({ id }) => isFailure(inquiry.answers.get(id) ?? NO_REPLY));
+    await askAll(this.inquiries, failedOf);
+    const missing = this.#tracing.filter((inquiry) => this.#pending(inquiry).length > 0);
+    for (const inquiry of missing.filter(({ read }) => read.by === "listing")) {
+      const failedBetween = watches.get(inquiry.read)?.failedBetween;
+      const isFailing = failedOf(inquiry).length > 0;
+      const hasStopped = !this.#showsNewWrite(inquiry) && inquiry.last?.failure === null;
+      const mayBeFull = hasStopped && !inquiry.hasDisplaced && inquiry.listing.counts.size > 0;
+      if (isFailing && failedBetween !== undefined) this.#note(inquiry, { failedBetween });
+      else if (isFailing || mayBeFull) {
+        const writes = isFailing ? application.writesSent : undefined;
+        this.#note(inquiry, { onCopy: await tryOnCopy(inquiry, writes, this.#setting) });
+      }
+    }
+    const seeing = missing.filter((inquiry) => this.#showsNewWrite(inquiry));
+    if (application.renewals === renewalsBefore || seeing.length === 0) return;
+    await application.renewLogin(via);
+    for (const inquiry of seeing) {
+      const again = new Inquiry(reader, inquiry.read);
+      await awaitShown({ reader, inquiries: [again] }, [newWrite]);
+      this.#note(inquiry, { afterLogin: again.answers.get(newWrite.id) ?? NO_REPLY });
+    }
+  }
+}
+
+const NO_REPLY = { status: null, holds: [], count: 0 } as const;
+
+/** Whether an open write is whole, absent or cut, with an answer from each read. */
+function isAtRest(readings: readonly Reading[]): boolean {
+  return readings.length === 0 || ["whole", "absent", "cut"].includes(fateOf(readings, false));
 }

@@ -4,7 +4,7 @@
  * show which, the moment of the first failure does.
  */
 import type { Micros } from "../../../record/types.ts";
-import type { Reader } from "../sending/search.ts";
+import type { Reader } from "../sending/reader.ts";
 import type { Read } from "../syntax/request.ts";
 
 /** The watch needs no slower reply, and must not stay behind a request that a crash has cut off. */

@@ -34,13 +34,14 @@ export interface Exchange {
   readonly missing?: Reference | undefined;
   /** Why the values picked from a write's reply may not lead to that write. */
   readonly doubt?: string | undefined;
+  /** It was refused like a request whose login has expired. */
+  readonly isLoggedOut?: true;
 }
 
 /** What is needed to read one write back. */
 export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
   /** It was not acknowledged. */
   readonly isOpen?: boolean;
-  readonly isRetried?: boolean;
 }
 
 /** A write on its way. A retry continues at the request that failed, with the same values. */
@@ -73,6 +74,8 @@ export class Application {
   writesSent = 0;
   /** A write of several requests that the proof has sent without its last one. */
   cutWrite: Write | undefined;
+  /** Some writes that the proof has found whole. */
+  provenWrites: readonly Write[] = [];
   readonly lessons: Lessons;
   /** The values that requests take from each other's exchanges. */
   readonly #references: readonly { readonly part: Reference; readonly user: Request | Read }[];
@@ -106,11 +109,6 @@ export class Application {
     this.#earlier = earlier;
     this.lessons = earlier?.lessons ?? noLessons(file.reads);
     this.#session = { jar: new Cookies(), values };
-  }
-
-  /** The reads that are in use. */
-  get reads(): readonly Read[] {
-    return this.file.reads.filter((read) => !this.habitsOf(read).isLeftOut);
   }
 
   habitsOf(read: Read): Habits {
@@ -270,7 +268,7 @@ export class Application {
     const { reply, failure } = exchange;
     const hasExpired = failure !== null && reply !== null && showsExpiredLogin(reply);
     if (hasExpired && sentAt > this.#loggedInAt + LOGIN_EVERY_MS) void this.renewLogin(via);
-    return exchange;
+    return hasExpired && this.#logins.size > 0 ? { ...exchange, isLoggedOut: true } : exchange;
   }
 
   async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
@@ -302,11 +300,11 @@ export class Application {
     picked: Map<Part, string>,
   ): Reference | undefined {
     let missing: Reference | undefined;
-    for (const { part, user } of this.#references) {
+    for (const { part } of this.#references) {
       if (part.source !== block || part.side !== side) continue;
       const value = part.pick(message);
-      if (value !== undefined) picked.set(part, value);
-      else if (!("by" in user && user.isOptional)) missing ??= part;
+      if (value === undefined) missing ??= part;
+      else picked.set(part, value);
     }
     return missing;
   }

@@ -35,6 +35,12 @@ export interface Listing {
   readonly rows: number;
 }
 
+/** False for JSON that has only strings, numbers and booleans. It cannot become a listing. */
+export function canList(body: string): boolean {
+  const fields = entriesOf(parseJson(body));
+  return fields.length === 0 || fields.some(([, value]) => typeof value === "object");
+}
+
 /** How often the listing shows an id. Unlike `rows`, this can be counted in any text. */
 export function entriesIn({ counts }: Listing): number {
   return [...counts.values()].reduce((sum, count) => sum + count, 0);

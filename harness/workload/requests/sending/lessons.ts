@@ -1,22 +1,19 @@
 /** What proof.ts learns about an application before any fault. It is plain data, for setup-record.ts. */
+import type { ReadDescription } from "../../../record/request-details.ts";
+import type { Read } from "../syntax/request.ts";
 import type { Sample } from "./reply-shape.ts";
 
 /** How one read behaves. */
 export interface Habits {
-  /** How many rows of a listing one write has. */
-  rowsPerWrite: number;
-  /** Every write had exactly that many. */
-  hasFixedRows?: boolean;
+  /** For the history. */
+  description: ReadDescription;
   /**
    * Its failures for an id that was never written, and for a write without its last request. Each
    * has two samples.
    */
   readonly absentReplies: (readonly [Sample, Sample])[];
-  /** It returns the part of a file that has arrived, as for an upload that can be resumed. */
-  servesUnfinished?: boolean;
-  /** It shows a write of several requests before the last one is sent. */
-  isEarly?: boolean;
-  isLeftOut?: boolean;
+  /** Several writes have one address, as in a batch. */
+  sharesAddresses?: boolean;
 }
 
 export interface Lessons {
@@ -24,10 +21,16 @@ export interface Lessons {
   storedAt?: readonly string[];
   /** The reply to a write repeats the id. */
   repeatsId: boolean;
+  /** A page repeats this many of the newest writes, so a write is counted after as many others. */
+  newest: number;
   /** In the order of the file's reads. */
   readonly habits: readonly Habits[];
 }
 
-export function noLessons(reads: readonly unknown[]): Lessons {
-  return { repeatsId: false, habits: reads.map(() => ({ rowsPerWrite: 1, absentReplies: [] })) };
+export function noLessons(reads: readonly Read[]): Lessons {
+  const habits = reads.map(({ name, at, by, rules }) => ({
+    description: { name, at, by, expects: rules, proof: { whole: [] } },
+    absentReplies: [],
+  }));
+  return { repeatsId: false, newest: 0, habits };
 }

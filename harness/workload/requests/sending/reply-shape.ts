@@ -21,9 +21,3 @@ export function likenessOf(sample: Sample, other: Sample = sample): IsLike {
     return status === sample.status && found.length === words.length && found.every(isSame);
   };
 }
-
-/** True if these are only the first bytes of a file. A crash may leave zeros in place of the rest. */
-export function isStartOf(bytes: Buffer, file: Buffer): boolean {
-  const length = bytes.findLastIndex((byte) => byte !== 0) + 1;
-  return bytes.length <= file.length && file.subarray(0, length).equals(bytes.subarray(0, length));
-}

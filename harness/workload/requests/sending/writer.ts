@@ -1,18 +1,23 @@
 /**
  * Sends the checked writes of a `.http` request file, and remembers each for the read-back. With
- * `# @retry` it sends an unanswered write again. A retry is an operation of its own in the history,
- * so downtime is measured by first attempts alone.
+ * `# @retry` it sends a write again that was unanswered, or deferred: its reply asks for another
+ * attempt. A retry is an operation of its own in the history, so downtime is measured by first
+ * attempts alone.
  */
+import { counted } from "../../../check/shared/wording.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../../rig/connection.ts";
 import { type HttpSender, requestEndpoint } from "../../clients/http.ts";
 import type { KeyValueChoice } from "../../history/choice.ts";
 import { createSlotPool, type Recorder, type Slot } from "../../history/recorder.ts";
 import type { Exchange, Submission, Write } from "./application.ts";
-import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./search.ts";
+import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./reader.ts";
 
 /** A client gives up on a write that has failed this often while the application took others. */
 const RETRIES_MAX = 5;
+/** A 409 to a repeated key means that the first attempt still holds the lock on it. */
+const TRY_AGAIN: readonly unknown[] = [408, 409, 425, 429];
+const BACK_OFF_MAX_MS = 4_000;
 
 export interface WriterSetting {
   readonly reader: Reader;
@@ -22,25 +27,28 @@ export interface WriterSetting {
   readonly recorder: Recorder | undefined;
   readonly choiceOf: (id: number) => KeyValueChoice;
   readonly onAcknowledged: () => void;
+  /** For how long a deferred write is retried. */
+  readonly lockMs: number;
 }
 
 interface Unacknowledged {
   readonly submission: Submission;
   retriesBesideService: number;
+  /** When a reply first asked for another attempt. */
+  deferredMs?: number;
 }
 
 export class Writer {
   readonly acknowledged: Write[] = [];
-  /** Every id, also of writes that were refused. */
-  readonly ids: number[] = [];
   readonly #setting: WriterSetting;
   readonly #unacknowledged = new Map<number, Unacknowledged>();
-  /** The ids that wait for a retry, in order. */
-  readonly #due = new Set<number>();
+  /** The ids that wait for a retry, in order. A deferred one has the time of its next attempt. */
+  readonly #due = new Map<number, number | null>();
   readonly #slot: Slot | undefined;
   #session: SystemSession | undefined;
-  #lanes = 0;
-  #state: "running" | "finishing" | "closed" = "running";
+  readonly #running = new Set<Promise<unknown>>();
+  /** `finishing` leaves deferred writes waiting, and `outlasting` retries only those. */
+  #state: "running" | "finishing" | "outlasting" | "closed" = "running";
 
   constructor(setting: WriterSetting) {
     this.#setting = setting;
@@ -60,28 +68,54 @@ export class Writer {
     const earlier = this.#unacknowledged.get(id);
     const write = earlier ?? { submission: application.begin(id), retriesBesideService: 0 };
     const { submission } = write;
-    if (earlier === undefined) this.ids.push(id);
     this.#unacknowledged.set(id, write);
     const exchange = await application.submit(via, submission);
     const { failure, picked, doubt } = exchange;
     if (failure === null) {
       this.#unacknowledged.delete(id);
-      this.acknowledged.push({ id, picked, doubt, isRetried: earlier !== undefined });
+      this.acknowledged.push({ id, picked, doubt });
       this.#setting.onAcknowledged();
       return { kind: "ok", value: null };
     }
-    // A write that never arrived is no different from a new one.
-    if (earlier === undefined && failure.kind === "fail") this.#unacknowledged.delete(id);
-    else if (this.#state === "running" && isRetried(exchange, write)) this.#retryLater(id);
+    const isRefused = earlier === undefined && failure.kind === "fail";
+    const dueMs = exchange.request.flags.includes("retry")
+      ? this.#nextAttempt(exchange, write, isRefused)
+      : undefined;
+    if (dueMs !== undefined && this.#slot !== undefined) this.#due.set(id, dueMs);
+    else if (isRefused) this.#unacknowledged.delete(id);
+    this.#startLanes();
     const isCut = failure.kind === "info" && !submission.mayBeComplete;
-    return isCut ? { ...failure, details: { isCut } } : failure;
+    const { isLoggedOut } = exchange;
+    const details = { ...(isCut && { isCut }), ...(isLoggedOut && { isLoggedOut }) };
+    return isCut || isLoggedOut ? { ...failure, details } : failure;
   }
 
-  /** Gives each waiting write one more attempt. No retry is in flight afterwards. */
+  /** Gives each unanswered write one more attempt. No retry is in flight afterwards. */
   async finish(deadline: Micros): Promise<void> {
     if (this.#state !== "running") return;
     this.#state = "finishing";
-    if (this.#lanes > 0) await this.#setting.clock.until(() => this.#lanes === 0, deadline);
+    const isIdle = (): boolean => this.#running.size === 0;
+    if (!isIdle()) await this.#setting.clock.until(isIdle, deadline);
+    for (const [id, dueMs] of this.#due) if (dueMs === null) this.#due.delete(id);
+    this.#session?.close();
+    this.#session = undefined;
+  }
+
+  /** Retries the deferred writes until each has a final reply, or its time is up. Call it last. */
+  async outlastLocks(onProgress: (line: string) => void): Promise<void> {
+    const { lockMs } = this.#setting;
+    if (this.#state !== "closed" && this.#due.size > 0) {
+      const writes = counted(this.#due.size, "write");
+      onProgress(`retrying ${writes} that the application defers, for up to ${lockMs / 1_000} s`);
+      this.#state = "outlasting";
+      this.#startLanes();
+      await Promise.all(this.#running);
+      const left = [...this.#unacknowledged.values()].filter((it) => it.deferredMs !== undefined);
+      if (left.length > 0)
+        onProgress(
+          `warning: the retries of ${counted(left.length, "write")} were never acknowledged. If a 409 means "already stored", add # @expect status 2xx 409`,
+        );
+    }
     this.close();
   }
 
@@ -91,29 +125,55 @@ export class Writer {
     this.#session?.close();
   }
 
-  #retryLater(id: number): void {
-    if (this.#slot === undefined) return;
-    this.#due.add(id);
-    if (this.#lanes < IN_FLIGHT) void this.#runLane(this.#slot);
+  /** Null: as soon as a lane is free. Undefined: never. */
+  #nextAttempt(
+    { reply, isLoggedOut }: Exchange,
+    write: Unacknowledged,
+    isRefused: boolean,
+  ): number | null | undefined {
+    const { reader, lockMs } = this.#setting;
+    if (this.#state === "closed") return undefined;
+    const askedMs = retryAfterOf(reply);
+    if (askedMs !== undefined || TRY_AGAIN.includes(reply?.status)) {
+      write.deferredMs ??= reader.now();
+      const waitedMs = reader.now() - write.deferredMs;
+      const pauseMs = Math.max(askedMs ?? 0, RETRY_MS, Math.min(waitedMs, BACK_OFF_MAX_MS));
+      return waitedMs < lockMs && pauseMs <= 2 * lockMs ? reader.now() + pauseMs : undefined;
+    }
+    const isUnanswered = reply === null || reply.status >= 500 || isLoggedOut === true;
+    const hasAttemptsLeft = this.#state === "running" && write.retriesBesideService < RETRIES_MAX;
+    // A write that never arrived is no different from a new one.
+    return isUnanswered && hasAttemptsLeft && !isRefused ? null : undefined;
+  }
+
+  #startLanes(): void {
+    const slot = this.#slot;
+    while (slot !== undefined && this.#running.size < Math.min(IN_FLIGHT, this.#waiting().length)) {
+      const lane = this.#runLane(slot).finally(() => this.#running.delete(lane));
+      this.#running.add(lane);
+    }
+  }
+
+  #waiting(): readonly (readonly [id: number, dueMs: number | null])[] {
+    return [...this.#due].filter(([, dueMs]) => this.#state !== "finishing" || dueMs === null);
   }
 
   /** Few lanes, which pause after a failure, keep an outage's retries from flooding the restart. */
   async #runLane(slot: Slot): Promise<void> {
     const { reader } = this.#setting;
-    this.#lanes += 1;
     let hasFailed = true;
-    while (this.#due.size > 0) {
+    while (this.#waiting().length > 0) {
       const served = this.acknowledged.length;
       if (hasFailed) await reader.pause(RETRY_MS);
-      const [id] = this.#due;
-      if (id === undefined) break;
+      const [id] = this.#waiting().find(([, dueMs]) => (dueMs ?? 0) <= reader.now()) ?? [];
+      hasFailed ||= id === undefined;
+      if (id === undefined) continue;
       this.#due.delete(id);
       const write = this.#unacknowledged.get(id);
       const isServing = !hasFailed || this.acknowledged.length > served;
       if (write !== undefined && isServing) write.retriesBesideService += 1;
       hasFailed = (await this.#retry(slot, id)).kind !== "ok";
     }
-    this.#lanes -= 1;
   }
 
   #retry(slot: Slot, id: number): Promise<Ending> {
@@ -127,9 +187,11 @@ export class Writer {
   }
 }
 
-function isRetried({ request, reply }: Exchange, write: Unacknowledged): boolean {
-  const isUnanswered = reply === null || reply.status >= 500;
-  return (
-    request.flags.includes("retry") && isUnanswered && write.retriesBesideService < RETRIES_MAX
-  );
+/** The header `Retry-After` of a refusal or a failure, which has seconds or a date. */
+function retryAfterOf(reply: Exchange["reply"]): number | undefined {
+  const text = reply !== null && reply.status >= 400 ? reply.headers["retry-after"] : undefined;
+  if (text === undefined) return undefined;
+  const sentAt = Date.parse(reply?.headers.date ?? "") || Date.now();
+  const waitMs = /^\s*[\d.]+\s*$/.test(text) ? 1_000 * Number(text) : Date.parse(text) - sentAt;
+  return Number.isNaN(waitMs) ? undefined : waitMs;
 }

@@ -3,6 +3,7 @@
  * without a top-level `errors`, which is how GraphQL reports a failure. A request's `# @expect`
  * lines state any other rule.
  */
+import { USUAL_STATUS } from "../../../check/requests/showing.ts";
 import type { HttpReply } from "../../clients/http.ts";
 import { type FieldReader, fieldReader } from "./fields.ts";
 import { entriesOf, parseJson } from "./json.ts";
@@ -69,13 +70,35 @@ export function objectionTo(
   isRedirectAccepted: boolean,
 ): string | null {
   const { status } = reply;
-  const isListed = statuses.some((listed) => `${status}`.startsWith(listed.replace("xx", "")));
-  const isExpected = statuses.length > 0 ? isListed : isSuccess(status) || isRedirectAccepted;
+  const isExpected = hasStatus(reply, statuses) || (statuses.length === 0 && isRedirectAccepted);
   if (!isExpected) return `status ${status}, expected ${statuses.join(" or ") || "2xx"}`;
   const unmet = conditions.find((condition) => !condition.holds(reply));
   if (unmet !== undefined) return `status ${status}, expected ${unmet.text}`;
-  const hasOwnRule = !isSuccess(status) || conditions.some(({ section }) => section === "body");
-  return hasOwnRule || !hasErrors(reply.body) ? null : `status ${status} with errors`;
+  return reportsErrors(reply, conditions) ? `status ${status} with errors` : null;
+}
+
+/** The rule for the status and then each condition, as a record names them. */
+export function rulesOf({ statuses, conditions }: Expectation): readonly string[] {
+  const status = statuses.length === 0 ? USUAL_STATUS : `status ${statuses.join(" ")}`;
+  return [status, ...conditions.map(({ text }) => text)];
+}
+
+/** Whether each of `rulesOf` holds. */
+export function resultsOf(reply: HttpReply, { statuses, conditions }: Expectation): boolean[] {
+  const isServed = hasStatus(reply, statuses) && !reportsErrors(reply, conditions);
+  return [isServed, ...conditions.map((condition) => condition.holds(reply))];
+}
+
+function hasStatus({ status }: HttpReply, statuses: readonly string[]): boolean {
+  if (statuses.length === 0) return isSuccess(status);
+  return statuses.some((listed) => `${status}`.startsWith(listed.replace("xx", "")));
+}
+
+/** A rule on the body replaces the rule on `errors`. */
+function reportsErrors({ status, body }: HttpReply, conditions: readonly Condition[]): boolean {
+  return (
+    isSuccess(status) && !conditions.some(({ section }) => section === "body") && hasErrors(body)
+  );
 }
 
 export function hasErrors(body: string): boolean {

@@ -8,7 +8,6 @@ import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
 import { invariant } from "../../../../node/core/invariant.ts";
-import { HarnessError } from "../../../support/errors.ts";
 import { addSecret } from "../../../support/secrets.ts";
 import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
@@ -20,10 +19,7 @@ import { blocksNamedLike, NAMES_HINT, nameOf, rolesOf } from "./roles.ts";
 import { type Block, parseSyntax } from "./syntax.ts";
 import { type Part, render, type Sources } from "./variables.ts";
 
-export interface Origin extends Line {
-  /** Only an optional read goes there, so the system need not have that host. */
-  readonly isOptional?: true;
-}
+export type Origin = Line;
 
 export interface RequestFile {
   /** The requests that are sent first, in order. */
@@ -91,24 +87,21 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   const writes = roles.writes.map((block) => compileRequest(block, sources));
   const write = writes.at(-1);
   invariant(write !== undefined, "a file has a write");
-  const plain = roles.reads.map((block) => compileRead(block, sources, false));
-  const sendsId = writes.some((request) => uses(request, "id"));
-  const ownSetup = setupOf([...writes, ...plain], sources);
-  const more = furtherReads(sources, ownSetup, sendsId);
-  const reads = [...plain, ...more.reads];
-  const setup = plain.length > 0 ? ownSetup : setupOf([...writes, ...reads], sources);
+  const plain = roles.reads.map((block) => compileRead(block, sources));
+  const reads = [...plain, ...furtherReads(sources, setupOf([...writes, ...plain], sources))];
+  const setup = setupOf([...writes, ...reads], sources);
   const sent = [...writes, ...setup, ...reads];
-  const known = [...sent.map(({ block }) => block), ...more.leftOut.keys()];
-  const ignored = syntax.blocks.filter((block) => !known.includes(block));
-  if (reads.length > 0 && !sendsId)
+  const ignored = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
+  const sendsId = writes.some((request) => uses(request, "id"));
+  if (!sendsId && reads.some((read) => !hasRule(read) || read.by === "id"))
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
   if (reads.length === 0 && sendsId) refuseMisspeltRead(ignored);
   refuseIdleRetry(sent, reads.length > 0 ? writes : []);
   const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
   hideSecretsOf(sent, origins);
   const notes = [
-    noteOn(ignored),
-    [...more.leftOut.values()],
+    ignored.flatMap(hintOnName),
+    noteOn(ignored.filter((block) => hintOnName(block).length === 0)),
     notesOnSetup(setup, writes, sources),
     environments.note ?? [],
     sent.flatMap((used) => used.notes),
@@ -116,42 +109,23 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   return { setup, writes, write, reads, origins, notes: notes.flat(), inputs: inputs.used };
 }
 
-/**
- * Compiles the requests named `read-…`. Beside a plain `read`, one that cannot be sent is left out
- * with a note, since the file may be written for an editor too.
- */
-function furtherReads(
-  sources: Sources,
-  setup: readonly Request[],
-  sendsId: boolean,
-): { readonly reads: readonly Read[]; readonly leftOut: ReadonlyMap<Block, string> } {
+/** Compiles the requests named `read-…`, except those that the write needs as its setup. */
+function furtherReads(sources: Sources, setup: readonly Request[]): readonly Read[] {
   const { blocks, roles } = sources;
   const taken = [...roles.writes, ...setup.map(({ block }) => block)];
-  const named = sendsId ? blocksNamedLike(blocks, "read").filter((it) => !taken.includes(it)) : [];
+  const named = blocksNamedLike(blocks, "read").filter((block) => !taken.includes(block));
   const withAll = { ...sources, roles: { ...roles, reads: [...roles.reads, ...named] } };
-  const isOptional = roles.reads.length > 0;
-  const reads: Read[] = [];
-  const leftOut = new Map<Block, string>();
-  for (const block of named) {
-    try {
-      const read = compileRead(block, withAll, isOptional);
-      if (reads.some(({ name }) => name === read.name))
-        throw mistake(read, `there is already a request named ${read.name}`, "Rename one.");
-      const extra = setupUsedBy(read).find((used) => isOptional && !taken.includes(used));
-      if (extra !== undefined)
-        throw mistake(read, `it needs ${nameOf(extra)}, whose name must then start with setup`);
-      originOf(read, true);
-      refuseIdleRetry([read], []);
-      reads.push(read);
-    } catch (error: unknown) {
-      if (!isOptional || !(error instanceof HarnessError)) throw error;
-      leftOut.set(block, `${error.message}, so ${nameOf(block)} is left out`);
-    }
-  }
-  return { reads, leftOut };
+  const reads = named.map((block) => compileRead(block, withAll));
+  const second = reads.find((read) => reads.find(({ name }) => name === read.name) !== read);
+  if (second === undefined) return reads;
+  throw mistake(second, `there is already a request named ${second.name}`, "Rename one.");
 }
 
-function compileRead(block: Block, sources: Sources, isOptional: boolean): Read {
+function hasRule({ block }: Request): boolean {
+  return block.directives.some(({ name }) => name === "expect");
+}
+
+function compileRead(block: Block, sources: Sources): Read {
   const request = compileRequest(block, sources);
   const replies = request.parts.flatMap((part) =>
     part.from === "write" && part.side === "response" ? part.source : [],
@@ -162,7 +136,7 @@ function compileRead(block: Block, sources: Sources, isOptional: boolean): Read 
   const isByLast = replies.some((source) => source === sources.roles.writes.at(-1));
   const byReply = isByLast ? "reply" : "step";
   const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
-  return { ...request, name: nameOf(block), by, isOptional };
+  return { ...request, name: nameOf(block), by };
 }
 
 /** @param retried the requests that can be retried */
@@ -239,6 +213,18 @@ function refuseMisspeltRead(ignored: readonly Block[]): void {
   throw mistake(misspelt.names[0] ?? misspelt.start, why, NAMES_HINT);
 }
 
+/** For an ignored request whose name is nearly `read-…`, such as `read_ledger` or `reed-ledger`. */
+function hintOnName(block: Block): readonly string[] {
+  const given = block.names[0]?.text ?? block.title;
+  const [, start = "", rest] =
+    /^([a-z]+(?=[\s_.:-])|read(?!y))[\s_.:-]*(\w[\w-]*)$/i.exec(given) ?? [];
+  const word = start.toLowerCase();
+  const isNear = distance(word, "read") <= 1 || [...word].sort().join("") === "ader";
+  if (rest === undefined || !isNear) return [];
+  const name = `read-${rest.toLowerCase()}`;
+  return [`${block.start.at}: ${given} is ignored. To check it, name it ${name}`];
+}
+
 function noteOn(ignored: readonly Block[]): readonly string[] {
   const [first] = ignored;
   if (first === undefined) return [];
@@ -251,13 +237,12 @@ function noteOn(ignored: readonly Block[]): readonly string[] {
 }
 
 /** @param mayFollow the whole URL may be one that an earlier request returned */
-function originOf(request: Request | Read, mayFollow: boolean): readonly Origin[] {
+function originOf(request: Request, mayFollow: boolean): readonly Origin[] {
   const { url, at } = request;
-  const isOptional = "isOptional" in request && request.isOptional;
   const end = url.findIndex(({ from }) => from !== "file" && from !== "environment");
   const start = render(end < 0 ? url : url.slice(0, end), 0, new Map());
   if (start === "" && mayFollow) return [];
   const origin = urlOf(start)?.origin;
-  if (origin !== undefined) return [{ text: origin, at, ...(isOptional && { isOptional }) }];
+  if (origin !== undefined) return [{ text: origin, at }];
   throw mistake({ at }, "the URL must start like http://shop:8080/");
 }

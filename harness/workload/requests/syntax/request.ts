@@ -7,7 +7,7 @@ import type { ReadDescription } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
 import { addSecret } from "../../../support/secrets.ts";
 import type { HttpRequest } from "../../clients/http.ts";
-import { type Expectation, parseExpectation } from "./expectations.ts";
+import { type Expectation, parseExpectation, rulesOf } from "./expectations.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { type Block, parseRequest, type RawRequest } from "./syntax.ts";
 import {
@@ -31,14 +31,14 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
   readonly expectation: Expectation;
   /** From `# @expect body == < ./file`. A reply shows a write if it has these bytes. */
   readonly content: Template | undefined;
+  /** The texts of its rules: those of `expectation`, and then that of `content`. */
+  readonly rules: readonly string[];
   /** Notes for the user on the parts of the request that are not sent or not run. */
   readonly notes: readonly string[];
 }
 
-export interface Read extends Request, Pick<ReadDescription, "name" | "by"> {
-  /** A `read-…` beside a plain `read`. If it does not work, the run goes on without it. */
-  readonly isOptional: boolean;
-}
+/** Until the proof, one that states an invariant counts as a listing. */
+export interface Read extends Request, Pick<ReadDescription, "name" | "by"> {}
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
 
@@ -65,17 +65,31 @@ export function compileRequest(block: Block, sources: Sources): Request {
   const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], 0, new Map());
   const body = compileBody(raw.body, type, compiler, sources);
   const parts = [...url, ...headers.flatMap(([, value]) => value), ...body];
-  const rules = block.directives.filter(({ name }) => name === "expect");
-  const [sameBytes, second] = rules.filter(({ text }) => SAME_BYTES.test(text));
+  const lines = block.directives.filter(({ name }) => name === "expect");
+  const [sameBytes, second] = lines.filter(({ text }) => SAME_BYTES.test(text));
   if (second !== undefined) throw mistake(second, "a reply can equal only one file");
-  const expectation = parseExpectation(rules.filter((rule) => rule !== sameBytes));
+  const expectation = parseExpectation(lines.filter((rule) => rule !== sameBytes));
   const content = sameBytes && compileContent(sameBytes, compiler, sources);
   if (sameBytes !== undefined && !sources.roles.reads.includes(block))
     throw mistake(sameBytes, "only a read can require the bytes of a file");
   const { method, flags } = raw;
   const notes = notesOn(block, raw);
   const { at } = raw.url;
-  return { block, at, method, flags, url, headers, body, parts, expectation, content, notes };
+  const rules = [...rulesOf(expectation), ...(sameBytes ? [sameBytes.text] : [])];
+  return {
+    block,
+    at,
+    method,
+    flags,
+    url,
+    headers,
+    body,
+    parts,
+    expectation,
+    content,
+    rules,
+    notes,
+  };
 }
 
 function compileContent(rule: Line, compiler: Compiler, sources: Sources): Template {

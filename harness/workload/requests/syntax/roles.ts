@@ -7,6 +7,16 @@ import type { Block } from "./syntax.ts";
 
 export const NAMES_HINT = "Name the requests with # @name write and # @name read.";
 
+/** The hint for a name that two requests have, by its start. */
+const RENAMING = [
+  [
+    "setup",
+    "Give each a name that starts with setup, such as setup-user and setup-login. They run in the file's order.",
+  ],
+  ["read", "Give each further read a name that starts with read-, such as read-ledger."],
+  ["", "Rename one. A request whose name starts with setup runs once, before the load."],
+] as const;
+
 export interface Roles {
   /** The requests of one write, in order. The last one acknowledges it. */
   readonly writes: readonly Block[];
@@ -57,8 +67,6 @@ export function blockNamed(blocks: readonly Block[], name: string): Block | unde
   const [found, second] =
     named.length > 0 ? named : blocks.filter((block) => nameOf(block) === wanted);
   if (second === undefined) return found;
-  const hint = wanted.startsWith("setup")
-    ? "Give each a name that starts with setup, such as setup-user and setup-login. They run in the file's order."
-    : "Rename one. A request whose name starts with setup runs once, before the load.";
+  const [, hint] = RENAMING.find(([role]) => wanted.startsWith(role)) ?? [];
   throw mistake(second.names[0] ?? second.start, `there is already a request named ${name}`, hint);
 }

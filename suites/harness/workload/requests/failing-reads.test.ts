@@ -72,7 +72,7 @@ await t.test("one write that can no longer be read is lost, with the reply", asy
   const shop = new Shop();
   const load = await proved(t, shop, fileOf(BY_NUMBER));
   await load.write(3);
-  answer(shop, "GET /orders/2", CORRUPT);
+  answer(shop, `GET /orders/${shop.orders.length - 2}`, CORRUPT);
   const durability =
     /^fail: 1 acknowledged write can no longer be read, from [\d.]+ s to .*Unexpected end/;
   t.match(await load.judge(), { lost: 1, code: "writes-destroyed", durability, reads: undefined });
@@ -83,7 +83,7 @@ await t.test("a read that gets no reply shows no loss", async (t) => {
   const shop = new Shop();
   const load = await proved(t, shop, fileOf(BY_NUMBER));
   await load.write(3);
-  answer(shop, "GET /orders/2", null);
+  answer(shop, `GET /orders/${shop.orders.length - 2}`, null);
   t.match(await load.judge(), { lost: 0, reads: /^fail: .* of 1 acknowledged write/ });
 });
 

@@ -46,7 +46,7 @@ await t.test("by default a write may come after 60 s, and is lost after 70 s", a
     t.match(await load.judge(), { lost, code: lost === 0 ? undefined : "writes-lost" });
     t.ok(load.nowMs() - began >= Math.min(redeliveredMs, 70_000));
     t.ok(load.skippedMs() <= 72_000, "and no longer");
-    t.match(load.progress[0], /^waiting up to \d+ s for 1 missing write/);
+    t.match(load.progress[0], /^waiting up to \d+ s for 1 write to settle/);
   }
 });
 

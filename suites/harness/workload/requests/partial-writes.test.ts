@@ -82,7 +82,7 @@ await t.test("an upload that is served in part is half done", async (t) => {
     return (await load.judge()).atomicity;
   };
   const start: Reply = [200, PHOTO.subarray(0, 4)];
-  t.match(await atomicityOf([404], start), /^fail: .*only partly in "read"$/);
+  t.match(await atomicityOf([404], start), /^fail: .*in "read", but breaks @expect body == < /);
   t.match(await atomicityOf([404], [200, Buffer.alloc(PHOTO.length)]), /^fail/, "zeros");
   t.match(await atomicityOf([404]), /^pass/, "nothing");
   t.match(await atomicityOf([200, Buffer.alloc(0)], start), /^pass/, "it can be resumed");
@@ -105,12 +105,14 @@ await t.test("an error for an unknown id may have a random word", async (t) => {
   t.match(await atomicityOf("no such table"), /^unknown/);
 });
 
-await t.test("an optional listing whose limit shows only later is left out", async (t) => {
+await t.test("a second listing whose limit shows only later prevents a pass", async (t) => {
   const shop = new Ledger();
   shop.onRead = (line, found) => (line === "GET /ledger" ? [200, found.slice(-110)] : undefined);
   const load = await proved(t, shop, ledgerFile({ read: BY_ID.read, "read-recent": "/ledger" }));
   await load.write(120);
-  t.match(await load.judge(), { durability: /^pass: 120 of 120 .*read-recent/ });
+  t.match(await load.judge(), {
+    durability: /^unknown: .*read-recent: the listing has a size limit of 110/,
+  });
 });
 
 await t.test("a read by an earlier step's reply shows a doubled last step", async (t) => {
@@ -137,6 +139,6 @@ await t.test("a read by an earlier step's reply shows a doubled last step", asyn
     await load.write(1);
     return (await load.judge()).duplicates;
   };
-  t.match(await duplicatesOf(false), /^fail: 1 of 1 retried/);
-  t.match(await duplicatesOf(true), /^pass: 1 retried/);
+  t.match(await duplicatesOf(false), /^fail: 1 of 2 writes/);
+  t.match(await duplicatesOf(true), /^pass: 2 writes \(1 retried\)/);
 });

@@ -3,7 +3,7 @@ import t from "tap";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { brokenRules, invokesIn } from "../kept-history.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
-import { proved } from "./shop.ts";
+import { proved, type Reply } from "./shop.ts";
 
 t.setTimeout(300_000);
 const RETRY = "# @retry";
@@ -54,12 +54,12 @@ await t.test("a retry that is refused after it has stored a part is a duplicate"
     const shop = Object.assign(new Ledger(), { isIdempotent: false });
     const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
     await load.write(2);
-    shop.next.push([TABLES, null], [second, [409]]);
+    shop.next.push([TABLES, null], [second, [422]]);
     await load.write(1);
     return (await load.judge()).duplicates;
   };
-  t.match(await duplicatesOf(["ledger"]), /^fail: 1 of 1 .* 2 times in "read-ledger"/);
-  t.match(await duplicatesOf([]), /^pass: 1 retried/);
+  t.match(await duplicatesOf(["ledger"]), /^fail: 1 of 3 .* 2 times in "read-ledger"/);
+  t.match(await duplicatesOf([]), /^pass: 3 writes \(1 retried\)/);
 });
 
 await t.test("a second copy of a write that was sent once hides no other", async (t) => {
@@ -69,13 +69,13 @@ await t.test("a second copy of a write that was sent once hides no other", async
   await load.write(2);
   shop.next.push([TABLES, null]);
   await load.write(1);
-  t.match(await load.judge(), { duplicates: /^unknown: .*Both may be stored twice/ });
+  t.match(await load.judge(), { duplicates: /^fail: 2 of 3 writes stored more than once/ });
 });
 
 await t.test("a reply that repeats the id shows no second copy", async (t) => {
   const shop = new Ledger();
   shop.onRead = (_line, found) => [200, { rows: found, newest: found[0] }];
-  t.match((await retried(shop, BY_ID, [TABLES, null])).checks, { duplicates: /^pass: 1 retried/ });
+  t.match((await retried(shop, BY_ID, [TABLES, null])).checks, { duplicates: /^pass: 3 writes/ });
 });
 
 await t.test("a refusal is final, and a write that always fails is given up", async (t) => {
@@ -93,6 +93,57 @@ await t.test("a refusal is final, and a write that always fails is given up", as
   }
   t.match(await load.judge(), { durability: /^pass/, atomicity: /^pass: 1 .* 1 absent/ });
   t.same([sends(refused), sends(poison)], [1, 6]);
+});
+
+/** The first attempt leaves its key locked. After that, the application forgets that it has it. */
+async function behindLock(lockMs: number, isIdempotent: boolean, refusal: Reply) {
+  const shop = Object.assign(new Ledger(), { isIdempotent });
+  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY), { skipsPauses: true });
+  await load.write(1);
+  shop.next.push([TABLES, null]);
+  const { handle } = shop;
+  const attemptsMs: number[] = [];
+  let key: string | undefined;
+  shop.handle = (request, usual) => {
+    key ??= request.body;
+    if (request.body !== key) return handle(request, usual);
+    attemptsMs.push(load.nowMs());
+    const isLocked = attemptsMs.length > 1 && load.nowMs() < (attemptsMs[0] ?? 0) + lockMs;
+    return isLocked ? refusal : handle(request, usual);
+  };
+  await load.write(1);
+  const checks = await load.judge();
+  const pausesMs = attemptsMs.slice(2).map((at, index) => at - (attemptsMs[index + 1] ?? 0));
+  return { ...checks, pausesMs, progress: load.progress };
+}
+
+for (const status of [408, 409, 425, 429]) {
+  await t.test(`retries outlast a lock that replies ${status} for a minute`, async (t) => {
+    t.match(await behindLock(60_000, false, [status]), { duplicates: /^fail: 1 of 2/ });
+    const control = { durability: /^pass: 2 of 2/, duplicates: /^pass/ };
+    t.match(await behindLock(60_000, true, [status]), control);
+  });
+}
+
+await t.test("Retry-After sets the pause, in seconds or as a date", async (t) => {
+  const date = "Mon, 04 Jan 2027 10:00:00 GMT";
+  for (const refusal of [
+    [503, "", { "retry-after": "20" }],
+    [429, "", { date, "retry-after": date.replace("00:00", "00:20") }],
+  ] as const) {
+    const { pausesMs, durability } = await behindLock(30_000, true, refusal);
+    t.match(durability, /^pass: 2 of 2/);
+    t.same(
+      pausesMs.map((ms) => ms >= 20_000),
+      [true, true],
+    );
+  }
+});
+
+await t.test("a 409 that never ends is given up, with the line that would accept it", async (t) => {
+  const { progress, atomicity } = await behindLock(Number.POSITIVE_INFINITY, true, [409]);
+  t.match(atomicity, /^pass: .*1 whole/);
+  t.match(progress.at(-1), /^warning: .* 1 write .*# @expect status 2xx 409$/);
 });
 
 await t.test("a @retry that could have no effect is refused", async (t) => {

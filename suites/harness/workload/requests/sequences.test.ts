@@ -89,7 +89,7 @@ await t.test("a file with other bytes is lost, and a reused address proves nothi
   const load = await proved(t, album, text);
   await load.write(2);
   Object.assign(album.records.at(-1) ?? {}, { bytes: Buffer.alloc(PHOTO.length) });
-  t.match(await load.judge(), { lost: 1, durability: /nothing in "read-file"$/ });
+  t.match(await load.judge(), { lost: 1, durability: /breaks @expect body == .* in "read-file"$/ });
 
   const other = new Album();
   const onlyFile = text.replaceAll(/### read(-index)?\n.*/g, "");

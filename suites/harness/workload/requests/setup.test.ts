@@ -7,6 +7,8 @@
  * the read can find a write. `judge` reads the writes back and returns the checks' verdicts.
  */
 import t from "tap";
+import { describeEndedLogins } from "../../../../harness/check/requests/logins.ts";
+import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -79,6 +81,26 @@ await t.test("an expired login is renewed without making a second project", asyn
   t.equal(portal.projects.length, 1);
   portal.projects[0]?.orders.splice(-2, 1);
   t.match(await load.judge(), { lost: 1, code: "writes-lost" }, "a loss is still found");
+});
+
+await t.test("a login that a fault has ended is named, and one that has aged is not", async (t) => {
+  const warningsOf = async (endsAtFault: boolean) => {
+    const portal = new Portal();
+    const { shop } = portal;
+    const load = await proved(t, shop, PORTAL);
+    await load.write(2);
+    load.fault();
+    const { handle } = shop;
+    shop.handle = () => null;
+    await load.write(1);
+    shop.handle = handle;
+    if (!endsAtFault) await load.write(1);
+    portal.session = "forgotten";
+    await untilAcknowledged(load);
+    return describeEndedLogins(operationsOf(load.history.lines), load.events);
+  };
+  t.match(await warningsOf(true), [/^The login did not survive 1 of 1 fault/]);
+  t.same(await warningsOf(false), []);
 });
 
 await t.test("a setup that fails halfway goes on from there", async (t) => {

@@ -102,31 +102,39 @@ await t.test("a file that allows no check of atomicity names the line to change"
   }
 });
 
-await t.test("a read-… that fails the proof is left out only beside a plain read", async (t) => {
-  for (const path of ["/nowhere/{{id}}", "/ledger/{{write.response.body.$.none}}"]) {
-    const load = await proved(t, new Ledger(), ledgerFile({ ...BY_ID, "read-ledger": path }));
-    t.match(load.progress, [/^warning: a\.http:11: .*so read-ledger is left out$/]);
-    await load.write(2);
-    const durability = /^pass: .* the one read "read"; "read-ledger" \(a\.http:11\) was left out/;
-    t.match(await load.judge(), { durability });
-    const file = ledgerFile({ "read-order": BY_ID.read, "read-ledger": path });
-    await t.rejects(proved(t, new Ledger(), file), { code: "BAD_REQUESTS" });
+await t.test("a read-… that fails the proof ends the run, with its exchange", async (t) => {
+  for (const [path, message] of [
+    ["/nowhere/{{id}}", /^a\.http:11: the read did not find[\s\S]*> GET \S+nowhere\S+\n< 404$/],
+    ["/ledger/{{write.response.body.$.none}}", /^a\.http:11: .*matches nothing/],
+  ] as const) {
+    const file = ledgerFile({ ...BY_ID, "read-ledger": path });
+    await t.rejects(proved(t, new Ledger(), file), { code: "BAD_REQUESTS", message });
   }
 });
 
-await t.test("a file of an earlier release sends what it sent", async (t) => {
-  const parse = (text: string) => parseRequestFile(text, "/a.http", {});
-  const file = ledgerFile({ read: BY_ID.read });
-  t.match(parse(`${file}### write-more\nPOST http://cluster/more`), {
-    writes: { length: 1 },
-    notes: [/this request is ignored/],
-  });
-  t.match(parse(`${file}### read-old\nGET http://cluster/{{unknown}}`), {
-    reads: { length: 1 },
-    notes: [/\{\{unknown\}\} is not defined, so read-old is left out/],
-  });
-  const token = "### read-token\nGET http://cluster/token\n###\n";
-  const withToken = parse(token + file.replace("$guid", "read-token.response.body.*"));
-  t.match(withToken, { setup: { length: 1 }, reads: { length: 1 } });
-  t.equal(parse("### write\nGET http://a/\n### read-all\nGET http://a/all").reads.length, 0);
+await t.test("a name that is nearly read-… gets that hint", async (t) => {
+  const parse = (name: string) =>
+    parseRequestFile(ledgerFile({ read: BY_ID.read, [name]: "/ledger" }), "/a.http", {});
+  for (const name of ["read_ledger", "readLedger", "Read ledger", "raed-ledger", "reads-ledger"])
+    t.same(parse(name).notes, [`a.http:11: ${name} is ignored. To check it, name it read-ledger`]);
+  for (const name of ["ready", "list-ledger"])
+    t.match(parse(name).notes, [/not named write, read/]);
+  t.throws(() => parse("READ"), { hint: /starts with read-/ });
 });
+
+await t.test(
+  "other requests keep their roles, and a read that cannot be sent is refused",
+  async (t) => {
+    const parse = (text: string) => parseRequestFile(text, "/a.http", {});
+    const file = ledgerFile({ read: BY_ID.read });
+    t.match(parse(`${file}### write-more\nPOST http://cluster/more`), {
+      writes: { length: 1 },
+      notes: [/this request is ignored/],
+    });
+    t.throws(() => parse(`${file}### read-old\nGET http://cluster/{{unknown}}`), /is not defined/);
+    const token = "### read-token\nGET http://cluster/token\n###\n";
+    const withToken = parse(token + file.replace("$guid", "read-token.response.body.*"));
+    t.match(withToken, { setup: { length: 1 }, reads: { length: 1 } });
+    t.throws(() => parse("### write\nGET http://a/\n### read-all\nGET http://a/all"), /must send/);
+  },
+);

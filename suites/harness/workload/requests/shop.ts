@@ -8,6 +8,7 @@ import { checkDurability } from "../../../../harness/check/durability/durability
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
+import { parseHistoryLine } from "../../../../harness/record/parse.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
 import { RequestLoad, setupSentTo } from "../../../../harness/workload/requests/load.ts";
@@ -78,6 +79,7 @@ interface Setting {
   readonly copy?: Shop;
   /** The clock jumps over each pause of the load. */
   readonly skipsPauses?: boolean;
+  readonly onSkip?: (ms: number) => void;
   /** An emulator runs the shop. Returns the time that it has taken so far, which the clock adds. */
   readonly emulatedMs?: () => number;
   /** Hides the secrets of the system, as those of a compose file. */
@@ -114,7 +116,11 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   let skippedUs = 0;
   const clock = { ...realClock(() => now() + skippedUs + 1_000 * (emulatedMs?.() ?? 0)) };
   if (skipsPauses) {
-    clock.until = async (_condition, deadline) => {
+    const { until } = clock;
+    clock.until = async (condition, deadline) => {
+      // A long wait is for an event, and no pause.
+      if (deadline - clock.now() > 10_000_000) return until(condition, deadline);
+      setting.onSkip?.((deadline - clock.now()) / 1_000);
       skippedUs += deadline - clock.now();
       return false;
     };
@@ -122,17 +128,25 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   const options = drainMs === null ? {} : { drainMs };
   const { precedesRestart = false } = setting;
   const own = { options, earlierSetup, precedesRestart, warmsEmulator: emulatedMs !== undefined };
-  const load = new RequestLoad(file, { clock, target, recorder, ...own });
+  const load = new RequestLoad(file, { clock, target, recorder, probePeriodMs: 1_000, ...own });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());
   const progress: string[] = [];
   await load.prove(readyMs, (line) => progress.push(line));
+  const isPurpose = (line: string) => /^read\S* \(/.test(line);
+  const purposes = progress.filter(isPurpose);
+  progress.splice(0, progress.length, ...progress.filter((line) => !isPurpose(line)));
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
   const events: RunEvent[] = [];
+  const provedUs = skippedUs;
   return {
     load,
+    close(): void {
+      session.close();
+      load.close();
+    },
     /** Records a fault at this moment. */
     fault(): void {
       const at = clock.now();
@@ -142,12 +156,15 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     target,
     history,
     progress,
+    /** What the proof says that each read will check. */
+    purposes,
     events,
     skip(ms: number): void {
       skippedUs += 1_000 * ms;
     },
     nowMs: () => clock.now() / 1_000,
-    skippedMs: () => skippedUs / 1_000,
+    /** Since the proof. */
+    skippedMs: () => (skippedUs - provedUs) / 1_000,
     async write(count: number): Promise<readonly Ending[]> {
       const endings: Ending[] = [];
       while (endings.length < count) endings.push(await write());
@@ -155,12 +172,17 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     },
     /** Each check as `verdict: why`. */
     async judge() {
-      await load.finishRetries(clock.now() + 30_000_000);
+      await load.finishRetries(clock.now() + 600_000_000);
       await load.readBack(recorder.slot(), (line) => progress.push(line));
-      const operations = operationsOf(history.lines);
+      // Only what survives the history's file may decide.
+      const stored = history.lines.map((line) =>
+        parseHistoryLine(JSON.parse(JSON.stringify(line))),
+      );
+      const operations = operationsOf(stored.flatMap((line) => (line.ok ? line.value : [])));
       const { check, lost } = checkDurability(operations, events);
       const checks = checkRequestFile(operations, events);
-      const [duplicates, reads, atomicity] = ["duplicates", "reads", "atomicity"].map((name) => {
+      const names = ["duplicates", "reads", "atomicity", "consistency"];
+      const [duplicates, reads, atomicity, consistency] = names.map((name) => {
         const found = checks.find((one) => one.name === name);
         return found && `${found.verdict}: ${found.why}`;
       });
@@ -172,6 +194,7 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
         duplicates,
         reads,
         atomicity,
+        consistency,
       };
     },
   };

@@ -1,7 +1,7 @@
 /** An application that serves fewer requests at once than a fresh copy has lost capacity. */
 import t from "tap";
 import { compareSlots } from "../../../../harness/workload/requests/read-back/slots.ts";
-import type { Reader } from "../../../../harness/workload/requests/sending/search.ts";
+import type { Reader } from "../../../../harness/workload/requests/sending/reader.ts";
 
 /** A pool on a clock that moves only in pauses. It refuses what exceeds its size at that time. */
 function pool(sizeAt: (ms: number) => number, status = 503): Reader {

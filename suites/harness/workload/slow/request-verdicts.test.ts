@@ -79,11 +79,13 @@ for (const read of [BY_NUMBER, LIST]) {
     const shop = new Shop();
     const load = await proved(t, shop, fileOf(read), { drainMs: 60_000 });
     await load.write(3);
-    const queue = shop.orders.splice(-3);
-    replying(
-      "GET",
-      (usual) => [usual(), shop.orders.push(...queue.splice(0, 1))][0] as Reply,
-    )(shop);
+    const queue = [...shop.orders.splice(-3, 3, "", "", "")];
+    let reads = 0;
+    replying("GET", (usual) => {
+      reads += 1;
+      if (reads > 5 && queue.length > 0) shop.orders[shop.orders.indexOf("")] = queue.shift() ?? "";
+      return usual();
+    })(shop);
     t.match(await load.judge(), KEPT);
   });
 }
@@ -110,7 +112,7 @@ await t.test(
     t.equal(posts(), before + 4);
     const unanswered = shop.orders.at(-4) ?? "";
     shop.orders.push(unanswered);
-    const duplicates = `fail: 1 of 6 listed writes stored more than once, e.g. id ${unanswered.slice(4)} 2 times`;
+    const duplicates = `fail: 1 of 5 listed writes stored more than once, e.g. id ${unanswered.slice(4)} 2 times`;
     t.match(await load.judge(), { ...KEPT, duplicates });
   },
 );

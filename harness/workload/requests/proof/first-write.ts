@@ -1,0 +1,69 @@
+/** Waits until an application serves the setup and the write of a `.http` request file. */
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../check/clients/rate-limit.ts";
+import { type Exchange, lacking } from "../sending/application.ts";
+import { nextId } from "../sending/ids.ts";
+import { RETRY_MS, type Reader } from "../sending/reader.ts";
+import { isSuccess } from "../syntax/expectations.ts";
+import { refusal } from "./transcript.ts";
+
+/** A 4xx is rarely a sign of an application that is still starting. */
+const REFUSED_FOR_MS = 2_000;
+
+export const CORRECT = "Correct the request. If this reply means success, say so with # @expect.";
+
+export type Progress = (line: string) => void;
+
+/**
+ * Sends the setup, unless that has been done, and then writes until one write is acknowledged.
+ *
+ * @returns null if the load was closed
+ * @throws HarnessError BAD_REQUESTS with the exchange; WORKLOAD_FAILED if nothing is served
+ */
+export async function firstWrite(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+): Promise<Exchange | null> {
+  const { application, via } = reader;
+  await untilServed(reader, readyMs, "setup", () => application.setUp(via), onProgress);
+  const noun = application.file.reads.length === 0 ? "request" : "write";
+  return untilServed(reader, readyMs, noun, () => application.write(via, nextId()), onProgress);
+}
+
+/**
+ * Null if there was nothing left to send, or the load was closed. A long wait names its failure, so
+ * that the user need not sit it out to learn of a wrong request.
+ */
+async function untilServed(
+  reader: Reader,
+  readyMs: number,
+  noun: string,
+  send: () => Promise<Exchange | null>,
+  onProgress?: Progress,
+): Promise<Exchange | null> {
+  const began = reader.now();
+  const reportedStatuses = new Set<number | undefined>();
+  for (let done = await send(); done !== null && !reader.isClosed(); done = await send()) {
+    const { request, reply, failure, missing } = done;
+    if (missing !== undefined)
+      throw refusal(reader, `${lacking(missing)} in this exchange`, [done], "Correct the path.");
+    if (failure === null) return done;
+    const isRefused = reply !== null && reply.status < 500;
+    // A proxy replies with 404 until it knows its backend, and GraphQL with a 200 while it starts.
+    const mayBeStarting = !isRefused || reply.status === 404 || isSuccess(reply.status);
+    if (reader.now() - began > (mayBeStarting ? readyMs : REFUSED_FOR_MS)) {
+      const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
+      const advice = isRateLimited(failure) ? `${RATE_LIMIT_ADVICE}.` : CORRECT;
+      if (isRefused) throw refusal(reader, why, [done], advice);
+      const hint = "Check the URL and its port, and the logs in the run folder.";
+      throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");
+    }
+    if (reader.now() - began > REFUSED_FOR_MS && !reportedStatuses.has(reply?.status)) {
+      reportedStatuses.add(reply?.status);
+      const why = `${request.at}: the ${noun} failed (${reader.hideSecrets(failure.error)})`;
+      onProgress?.(`${why}; retrying for up to ${readyMs / 1_000} s`);
+    }
+    await reader.pause(RETRY_MS);
+  }
+  return null;
+}

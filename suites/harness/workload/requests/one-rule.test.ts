@@ -1,0 +1,236 @@
+/** Reads that need an `@expect`, and replies that vary without a fault. Each has its control. */
+import t from "tap";
+import { checkHistory } from "../../../../harness/check/history/check-history.ts";
+import { allOperationsOf } from "../../../../harness/check/shared/operations.ts";
+import { proved, type Reply, shopWith } from "./shop.ts";
+
+t.setTimeout(300_000);
+const FAST = { drainMs: 5_000, skipsPauses: true };
+const WRITE = "### write\nPOST http://cluster/items\n\n{{id}}\n";
+const read = (name: string, path: string, rule?: string): string =>
+  `### ${name}\n${rule ? `# @expect ${rule}\n` : ""}GET http://cluster/${path}\n`;
+
+/** Keeps a value for each id, and renders them as a test says. `next` breaks the next write. */
+function store<Value>(usual: () => Value, show: (path: string, key: string) => Reply) {
+  const items = new Map<string, Value>();
+  const next: { value: Value; reply: Reply }[] = [];
+  const shop = shopWith(({ line, body }) => {
+    const [method, path = "", key = ""] = line.split(/ ?\//);
+    if (method === "GET") return show(path, key);
+    const { value, reply } = next.shift() ?? {
+      value: usual(),
+      reply: [201, { number: items.size }] as const,
+    };
+    items.set(body, value);
+    return reply;
+  });
+  return { items, next, shop, last: () => [...items.keys()].at(-1) ?? "" };
+}
+
+await t.test("a job that stays pending is half done, with one read", async (t) => {
+  const jobs = store(
+    () => "done",
+    (_, id): Reply => (jobs.items.has(id) ? [200, { id, state: jobs.items.get(id) }] : [404]),
+  );
+  const file = WRITE + read("read", "jobs/{{id}}", '$.state == "done"');
+  const control = await proved(t, jobs.shop, file, FAST);
+  t.same(control.purposes, [
+    'read (a.http:7) checks for lost, half-done and doubled writes, by $.state == "done"',
+  ]);
+  jobs.next.push({ value: "done", reply: null });
+  await control.write(2);
+  t.match(await control.judge(), { durability: /^pass/, atomicity: /^pass: .*1 whole/ });
+
+  const load = await control.nextRun();
+  jobs.next.push({ value: "pending", reply: null });
+  await load.write(2);
+  const atomicity = /^fail: 1 of 1 .*is in "read", but breaks @expect \$\.state == "done"$/;
+  t.match(await load.judge(), { durability: /^pass/, atomicity });
+  const history = {
+    format: "faultline",
+    operations: allOperationsOf(load.history.lines),
+    truncated: null,
+  } as const;
+  t.has(checkHistory(history, { budgetMs: 1_000 }), { verdict: "fail" }, "from the history alone");
+});
+
+await t.test("a task's page needs no id", async (t) => {
+  const tasks = store(
+    () => "done",
+    (_, number): Reply => [200, { state: [...tasks.items.values()][Number(number)] }],
+  );
+  const path = "tasks/{{write.response.body.$.number}}";
+  const control = await proved(t, tasks.shop, WRITE + read("read", path, "$.state == done"), FAST);
+  await control.write(2);
+  t.match(await control.judge(), { durability: /^pass: 2 of 2/ });
+
+  const stuck = await control.nextRun();
+  await stuck.write(2);
+  tasks.items.set(tasks.last(), "running");
+  t.match(await stuck.judge(), { lost: 1, durability: /breaks @expect \$\.state == done/ });
+
+  const reused = await control.nextRun();
+  await reused.write(1);
+  tasks.items.delete(tasks.last());
+  await reused.write(1);
+  t.match(await reused.judge(), { durability: /^unknown: .*got the same address/ });
+  await t.rejects(proved(t, tasks.shop, WRITE + read("read", path), FAST), { hint: /an @expect/ });
+});
+
+await t.test("a search that repeats its query needs no rule", async (t) => {
+  const notes = store(
+    () => true,
+    (_, query): Reply => [200, { query, hits: notes.items.get(query) ? [query] : [] }],
+  );
+  const load = await proved(t, notes.shop, WRITE + read("read", "search/{{id}}"), FAST);
+  await load.write(3);
+  notes.items.set(notes.last(), false);
+  t.match(await load.judge(), { lost: 1, durability: /^fail: 3 of 3/ });
+});
+
+await t.test("a deletion must last, and a write that was cut before it is no fault", async (t) => {
+  const keys = new Set<string>();
+  const dropped: string[] = [];
+  const shop = shopWith(({ line }) => {
+    const [method = "", , id = ""] = line.split(/ ?\//);
+    if (method === "GET") return keys.has(id) ? [200, { id }] : [404, `no key ${id}`];
+    if (method === "PUT") keys.add(id);
+    if (dropped[0] === method) return dropped.shift() ? null : [500];
+    if (method === "DELETE") keys.delete(id);
+    return [200];
+  });
+  const check = read("read", "keys/{{id}}", "status 404");
+  const deletion = "DELETE http://cluster/keys/{{id}}\n";
+  const file = `### write-a\nPUT http://cluster/keys/{{id}}\n### write-b\n${deletion}${check}`;
+  const control = await proved(t, shop, file, FAST);
+  t.same(control.purposes, ["read (a.http:7) checks for undone writes, by status 404"]);
+  dropped.push("PUT", "DELETE");
+  await control.write(4);
+  t.match(await control.judge(), { durability: /^pass: 2 of 2/, atomicity: /^pass/ });
+
+  const undone = await control.nextRun();
+  await undone.write(2);
+  keys.add(shop.seen.at(-1)?.line.split("/")[2] ?? "");
+  t.match(await undone.judge(), { lost: 1, durability: /found it undone$/ });
+
+  const wiped = await control.nextRun();
+  await wiped.write(2);
+  keys.clear();
+  t.match(await wiped.judge(), { durability: /^unknown: .*replies the same/ });
+
+  for (const wrong of [
+    `### write\n${deletion}${check}`,
+    file.replace("GET http://cluster/keys/", "$&x"),
+  ])
+    await t.rejects(proved(t, shop, wrong, FAST), { hint: /To test a deletion/ });
+});
+
+await t.test("an invariant must hold in the proof, and at rest", async (t) => {
+  let audit = (): Reply => [200, { drift: 0 }];
+  const ledger = store(
+    () => 1,
+    (path, id): Reply => (path === "audit" ? audit() : ledger.items.has(id) ? [200, id] : [404]),
+  );
+  const invariant = read("read-audit", "audit", "$.drift == 0");
+  const file = WRITE + read("read", "items/{{id}}") + invariant;
+  const control = await proved(t, ledger.shop, file, FAST);
+  t.equal(control.purposes[1], "read-audit (a.http:9) checks the invariant $.drift == 0");
+  const judged = async (replyAt: (waitedMs: number) => Reply) => {
+    const load = await control.nextRun();
+    await load.write(2);
+    audit = () => replyAt(load.skippedMs());
+    return load.judge();
+  };
+  const healing = await judged((waitedMs) => [200, { drift: waitedMs < 3_000 ? 10 : 0 }]);
+  t.match(healing, {
+    consistency: 'pass: $.drift == 0 holds in "read-audit"',
+    durability: /one read "read"$/,
+  });
+  t.match(await judged(() => [401]), { consistency: /^unknown: .*could not be read/ });
+  t.match(await judged(() => [500]), { consistency: /^fail/ });
+  const consistency = /^fail: the invariant \$\.drift == 0 of "read-audit" .*\{"drift":10\}$/;
+  t.match(await judged(() => [200, { drift: 10 }]), { consistency, durability: /^pass/ });
+  const refusal = { message: /^a\.http:9: the invariant .*\n> GET \S+\n< 200\n< \{"drift":10\}$/ };
+  await t.rejects(proved(t, ledger.shop, file, FAST), refusal);
+
+  audit = () => [200, { drift: 0, recent: [...ledger.items.keys()].slice(-3) }];
+  t.match((await proved(t, ledger.shop, file, FAST)).purposes[1], "invariant", "it lists a few");
+  audit = () => [200, { drift: 0, all: [...ledger.items.keys()] }];
+  t.match((await proved(t, ledger.shop, file, FAST)).purposes[1], "lost", "it lists them all");
+  audit = () => [200, { drift: 0 }];
+  const alone = await proved(t, ledger.shop, WRITE.replace("{{id}}", "x") + invariant, FAST);
+  await alone.write(2);
+  audit = () => [200, { drift: 1 }];
+  t.match(await alone.judge(), { consistency: /^fail/ }, "without another read");
+});
+
+await t.test("a write that overwrites one value is refused as such", async (t) => {
+  for (const path of ["motto", "motto/{{id}}"]) {
+    const motto = store(
+      () => 1,
+      (_, id): Reply => (id === "" || id === motto.last() ? [200, motto.last()] : [404]),
+    );
+    await t.rejects(proved(t, motto.shop, WRITE + read("read", path), FAST), {
+      message: /each write replaces the one before/,
+      hint: /workload module/,
+    });
+  }
+});
+
+for (const path of ["items", "items/{{id}}"]) {
+  await t.test(`a page at /${path} may repeat its five newest entries`, async (t) => {
+    const page = store(
+      () => 1,
+      (_, id): Reply => {
+        const all = [...page.items].flatMap(([key, copies]) => Array<string>(copies).fill(key));
+        const own = all.filter((key) => id === "" || key === id);
+        return [own.length > 0 ? 200 : 404, `<p>${own.join(" ")}<nav>${all.slice(-5).join(" ")}`];
+      },
+    );
+    const control = await proved(t, page.shop, WRITE + read("read", path), FAST);
+    await control.write(8);
+    t.match(await control.judge(), { durability: /^pass: 8 of 8/, duplicates: /^pass: 8/ });
+    const load = await control.nextRun();
+    await load.write(8);
+    page.items.set(page.last(), 2);
+    t.match(await load.judge(), { durability: /^pass/, duplicates: /^fail: 1 of 8/ });
+  });
+}
+
+await t.test("a count that varies without a fault is not blamed on one", async (t) => {
+  const judged = async (rowsOf: (nth: number) => number) => {
+    const rows = store(
+      (): number => rowsOf(rows.items.size),
+      (_, id): Reply => [200, Array<string>(rows.items.get(id) ?? 0).fill(id)],
+    );
+    const load = await proved(t, rows.shop, WRITE + read("read", "rows/{{id}}"), FAST);
+    await load.write(20);
+    return load.judge();
+  };
+  t.match(await judged((nth) => 1 + (nth % 2)), { durability: /^pass/, duplicates: /^pass/ });
+  const rarely = await judged((nth) => (nth % 7 === 6 ? 2 : 1));
+  t.match(rarely, {
+    durability: /^unknown: .*so do some that no fault has hit/,
+    duplicates: /^pass/,
+  });
+  t.match(await judged((nth) => (nth < 10 ? 1 : 2)), { duplicates: /^fail/ }, "from then on");
+});
+
+await t.test(
+  "a reply that grows with each read shows only whether the write is there",
+  async (t) => {
+    const log = store(
+      () => 0,
+      (_, id): Reply => {
+        if (!log.items.has(id)) return [404];
+        log.items.set(id, (log.items.get(id) ?? 0) + 1);
+        return [200, Array<string>(log.items.get(id) ?? 0).fill(`viewed ${id}`)];
+      },
+    );
+    const load = await proved(t, log.shop, WRITE + read("read", "items/{{id}}"), FAST);
+    t.same(load.purposes, ["read (a.http:6) checks for lost writes"]);
+    await load.write(3);
+    log.items.delete(log.last());
+    t.match(await load.judge(), { lost: 1, duplicates: /^pass: only a read/ });
+  },
+);
