@@ -1,9 +1,10 @@
-/** Records what a native guest logged in the fault phase, to explain a missed recovery. */
+/** Records what a native guest logged in the fault phase, to explain a missed recovery or a wrong write. */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { digestOfLog } from "../../harness/check/logs/quotes.ts";
-import { guestHostOf } from "../../harness/check/shared/events.ts";
+import { faultsOf, guestHostOf } from "../../harness/check/shared/events.ts";
+import { LINE_LENGTH_MAX, LINES_AROUND } from "../../harness/check/stories/fault-logs.ts";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { hideSecrets } from "../../harness/support/secrets.ts";
@@ -20,6 +21,9 @@ export class GuestLogs {
   /** By host, how many bytes of its log to leave out. */
   readonly #offsets = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
+  /** The size of each host's log at each fault. */
+  readonly #marks: { readonly atInjectUs: number; readonly sizes: ReadonlyMap<string, number> }[] =
+    [];
   #eventsSeen: number;
 
   constructor(rig: Source, runDir: string) {
@@ -38,6 +42,21 @@ export class GuestLogs {
     }
   }
 
+  /** Reports `guest-log-around` for each fault and host. The lines of a log have no times. */
+  reportAroundFaults(): void {
+    for (const host of this.#offsets.keys()) {
+      const log = this.#bytesOf(host);
+      const ends = [0, ...this.#marks.map(({ sizes }) => sizes.get(host) ?? 0), log.length];
+      const parts = ends.slice(1).map((end, index) => linesOf(log.subarray(ends[index], end)));
+      for (const [index, { atInjectUs }] of this.#marks.entries()) {
+        const before = clean(parts[index]?.slice(-LINES_AROUND.before));
+        const after = clean(parts[index + 1]?.slice(0, LINES_AROUND.after));
+        if (before.length + after.length > 0)
+          this.#rig.report("guest-log-around", { host, atInjectUs, before, after });
+      }
+    }
+  }
+
   stop(): void {
     clearInterval(this.#timer);
   }
@@ -46,6 +65,10 @@ export class GuestLogs {
   #skipStarts(): void {
     const fresh = this.#rig.events().slice(this.#eventsSeen);
     this.#eventsSeen += fresh.length;
+    for (const { at: atInjectUs } of faultsOf(fresh)) {
+      const sizes = [...this.#offsets.keys()].map((host) => [host, this.#sizeOf(host)] as const);
+      this.#marks.push({ atInjectUs, sizes: new Map(sizes) });
+    }
     for (const { source, what, state, role } of fresh) {
       const host = guestHostOf(source);
       const serves =
@@ -55,21 +78,40 @@ export class GuestLogs {
   }
 
   #skipToEnd(host: string): void {
-    this.#offsets.set(host, statSync(this.#pathOf(host), { throwIfNoEntry: false })?.size ?? 0);
+    this.#offsets.set(host, this.#sizeOf(host));
+  }
+
+  #sizeOf(host: string): number {
+    return statSync(this.#pathOf(host), { throwIfNoEntry: false })?.size ?? 0;
   }
 
   #read(host: string, offset: number): string {
+    const bytes = this.#bytesOf(host);
+    // A shorter log has been rotated.
+    return bytes.toString("utf8", bytes.length < offset ? 0 : offset);
+  }
+
+  #bytesOf(host: string): Buffer {
     try {
-      const bytes = readFileSync(this.#pathOf(host));
-      // A shorter log has been rotated.
-      return bytes.toString("utf8", bytes.length < offset ? 0 : offset);
+      return readFileSync(this.#pathOf(host));
     } catch {
       // A host that never ran the guest has no log.
-      return "";
+      return Buffer.alloc(0);
     }
   }
 
   #pathOf(host: string): string {
     return join(this.#runDir, `${host}.guest.log`);
   }
+}
+
+function linesOf(bytes: Buffer): readonly string[] {
+  return bytes
+    .toString()
+    .split("\n")
+    .filter((line) => line.trim() !== "");
+}
+
+function clean(lines: readonly string[] = []): readonly string[] {
+  return lines.map((line) => hideSecrets(stripVTControlCharacters(line)).slice(0, LINE_LENGTH_MAX));
 }

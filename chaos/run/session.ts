@@ -17,6 +17,7 @@ import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type MachineWatch, watchMachine } from "../../harness/support/machine.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { traitsOf } from "../../harness/workload/traits.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -165,6 +166,7 @@ export class RunSession {
     if (hasFaultPhase) await awaitMembers(this);
     this.machine?.stop();
     this.#guestLogs?.report();
+    if (traitsOf(plan.workload.spec.workload).requests) this.#guestLogs?.reportAroundFaults();
     this.#faultPhaseEnd = { hasFaultPhase, hasConverged };
     return this.#faultPhaseEnd;
   }

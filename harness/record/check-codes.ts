@@ -18,5 +18,7 @@ export const CHECK_CODES = [
   "writes-destroyed",
   /** `durability`: the read could not show the missing writes, even if they are stored. */
   "writes-unreadable",
+  /** The check passes, but only because the `@allow` lines of a request file accept some writes. */
+  "allowed",
 ] as const;
 export type CheckCode = (typeof CHECK_CODES)[number];

@@ -163,6 +163,13 @@ interface HarnessEvents {
   "guest-files": { host: string; count: number; latest: readonly string[] };
   /** At the end of the fault phase: a native guest's last line, and its commonest error since it served. */
   "guest-log": { host: string; last: string; error?: string; count?: number };
+  /** A native guest's last lines before the fault of `atInjectUs`, and its first ones after it. */
+  "guest-log-around": {
+    host: string;
+    atInjectUs: number;
+    before: readonly string[];
+    after: readonly string[];
+  };
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };

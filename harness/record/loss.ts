@@ -2,7 +2,7 @@
 export interface Loss {
   /** Includes `givenUp`. */
   readonly acknowledged: number;
-  /** From the oldest to the last fault before the loss, or to the newest if that is later. */
+  /** The longest time from one of them to the first fault after it, or to the end of its losses. */
   readonly oldestMs: number | null;
   /** Those that a resolved split brain or a forced promotion gave up. Absent if there are none. */
   readonly givenUp?: number;

@@ -4,6 +4,7 @@
  * These are observations. harness/check/requests decides what they mean.
  */
 import * as v from "valibot";
+import { type QuotedExchange, quotedExchangeSchema } from "./story.ts";
 
 /** What one read returned for one write. */
 export interface ReadAnswer {
@@ -35,12 +36,25 @@ export interface ReadProof {
   readonly unwritten?: ReadAnswer;
   /** For a write of several requests, without its last one. */
   readonly cut?: ReadAnswer;
+  /** The exchange for one whole write, or for an invariant that holds. */
+  readonly example?: QuotedExchange;
+}
+
+/** What `# @allow` lines accept in one read. */
+export interface ReadAllowances {
+  /** The read may miss a write that was at most this old at a fault. */
+  readonly lossMs?: number;
+  /** The same, if no other read has the write either. It comes from a line above the write. */
+  readonly wholeLossMs?: number;
+  readonly duplicates?: true;
 }
 
 /** What else a read returned after the faults. Most of it is asked only if a write is not whole. */
 export interface ReadControls {
   /** The last reply of a read that follows no single write. */
   readonly atRest?: ReadAnswer;
+  /** Its exchange, if it breaks an invariant. */
+  readonly exchange?: QuotedExchange;
   /** For the proof's cut write. */
   readonly cut?: ReadAnswer;
   /** For the last new write. Absent if the application acknowledged none. */
@@ -75,6 +89,7 @@ export interface ReadDescription {
   readonly by: "id" | "reply" | "step" | "listing" | "invariant";
   /** The rule for the status, and then each other `@expect`. Absent before 0.12.0. */
   readonly expects?: readonly string[];
+  readonly allows?: ReadAllowances;
   readonly proof?: ReadProof;
   readonly controls?: ReadControls;
   /** It shows a write of several requests before the last one is sent. */
@@ -89,6 +104,10 @@ export interface RequestDetails {
   readonly reads?: readonly ReadDescription[];
   /** On the read-back: each write's last answers, by its id and then by the read's name. */
   readonly answers?: Readonly<Record<string, Readonly<Record<string, ReadAnswer>>>>;
+  /** Beside `reads`: the requests and replies of a few writes that are not whole, by their ids. */
+  readonly exchanges?: Readonly<
+    Record<string, Readonly<Record<"sent" | "reads", readonly QuotedExchange[]>>>
+  >;
   /**
    * A summary of `answers`, for each read that was asked: the write's copies in a listing, or how
    * often any other reply has its id. 0 if it is not whole, and null if the read gave no answer.
@@ -123,10 +142,12 @@ const answer = v.object({
   isReused: flag,
   doubt: text,
 });
+const quotes = v.array(quotedExchangeSchema);
 const oneAnswer = v.exactOptional(answer);
 
 const controls = v.object({
   atRest: oneAnswer,
+  exchange: v.exactOptional(quotedExchangeSchema),
   cut: oneAnswer,
   newWrite: oneAnswer,
   afterLogin: oneAnswer,
@@ -144,8 +165,21 @@ const readSchema = v.object({
   at: v.string(),
   by: v.picklist(["id", "reply", "step", "listing", "invariant"]),
   expects: v.exactOptional(v.array(v.string())),
+  allows: v.exactOptional(
+    v.object({
+      lossMs: v.exactOptional(v.number()),
+      wholeLossMs: v.exactOptional(v.number()),
+      duplicates: flag,
+    }),
+  ),
   proof: v.exactOptional(
-    v.object({ whole: v.array(answer), isUnsteady: flag, unwritten: oneAnswer, cut: oneAnswer }),
+    v.object({
+      whole: v.array(answer),
+      isUnsteady: flag,
+      unwritten: oneAnswer,
+      cut: oneAnswer,
+      example: v.exactOptional(quotedExchangeSchema),
+    }),
   ),
   controls: v.exactOptional(controls),
   isEarly: flag,
@@ -155,6 +189,7 @@ const readSchema = v.object({
 export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   reads: v.exactOptional(v.array(readSchema)),
   answers: v.exactOptional(v.record(v.string(), v.record(v.string(), answer))),
+  exchanges: v.exactOptional(v.record(v.string(), v.object({ sent: quotes, reads: quotes }))),
   shown: v.exactOptional(v.record(v.string(), v.nullable(count))),
   partlyShown: v.exactOptional(v.array(v.string())),
   isCut: flag,

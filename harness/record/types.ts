@@ -5,6 +5,7 @@
  */
 
 import type { Intermittent, PartResult, StackFigures } from "./stack-types.ts";
+import type { Story } from "./story.ts";
 
 export type { Call, Crash, Intermittent, PartResult, StackFigures } from "./stack-types.ts";
 
@@ -281,6 +282,10 @@ export interface VerdictDocument {
   readonly tested?: Tested;
   /** Failed replies and error lines of logs. Absent if the run passed or has none. */
   readonly quotes?: readonly Quote[];
+  /** One for each check of a request file that failed. Absent if there are none. */
+  readonly stories?: readonly Story[];
+  /** Beside `stories`: the path of that file. */
+  readonly requestFile?: string;
   /** Only in the summary of a service table. */
   readonly intermittent?: Intermittent;
   /** Only in the summary of a failed run that replaced a Compose service (`replace/<service>`). */

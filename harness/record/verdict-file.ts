@@ -4,6 +4,7 @@ import { HarnessError } from "../support/errors.ts";
 import { CHECK_CODES } from "./check-codes.ts";
 import { CONCERNS, EXCUSES } from "./excuse.ts";
 import { readDocument } from "./reader.ts";
+import { storySchema } from "./story.ts";
 import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 import { variationSchema } from "./variation.ts";
 
@@ -184,6 +185,8 @@ export const verdictSchema = v.looseObject({
   quotes: v.exactOptional(
     v.array(v.object({ kind: v.picklist(["reply", "log"]), source: text, text, count: number })),
   ),
+  stories: v.exactOptional(v.array(storySchema)),
+  requestFile: v.exactOptional(text),
   intermittent: v.exactOptional(v.object({ after: v.array(text) })),
   proxy: text,
   commit: text,

@@ -32,7 +32,7 @@ import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
 import { LONE_COMMANDS } from "../rig/client.ts";
 import { HarnessError } from "../support/errors.ts";
-import { addSecretPattern, hideSecrets } from "../support/secrets.ts";
+import { addSecretPattern, hideSecrets, sharedSecrets } from "../support/secrets.ts";
 import { VALUE_BYTES } from "./builtin/generator.ts";
 import { guestEndpoint, KV_CLIENT } from "./clients/guest-endpoint.ts";
 import type { GuestClient } from "./contract.ts";
@@ -135,8 +135,11 @@ function tell(document: unknown, then: () => void = () => undefined): void {
 }
 
 function tellCounts(load: RunningLoad): NodeJS.Timeout {
-  const told = { inFlightWrites: -1, probeReplies: 0, probeStatus: "" };
+  const told = { inFlightWrites: -1, probeReplies: 0, probeStatus: "", secrets: 0 };
   const tellStatus = (): void => {
+    // The harness quotes logs, which may repeat a token that only the clients have seen.
+    for (const secret of sharedSecrets().slice(told.secrets)) tell({ secret });
+    told.secrets = sharedSecrets().length;
     const probeStatus = load.probeStatus();
     const text = JSON.stringify(probeStatus);
     if (text !== told.probeStatus) tell({ probeStatus });

@@ -5,6 +5,7 @@
  *
  * The probe is the client that writes at a fixed rate to measure downtime.
  */
+import { allowedLossMsOf } from "../check/requests/allowances.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
@@ -32,6 +33,8 @@ export interface WorkloadTraits {
     /** Notes on the parts of the file that are ignored. */
     notes(): readonly string[];
     hasRead(): boolean;
+    /** The longest time of its `@allow loss` lines. */
+    allowedLossMs(): number | undefined;
     /** The place of a setup request whose effect a restart could undo unnoticed. */
     unverifiableSetup(): string | undefined;
     /** What another machine needs to read the same file. */
@@ -58,6 +61,7 @@ function ofRequestFile(path: string): WorkloadTraits {
       notes: () => requestFileAt(path).notes,
       inputs: () => requestFileAt(path).inputs,
       hasRead: () => requestFileAt(path).reads.length > 0,
+      allowedLossMs: () => allowedLossMsOf(requestFileAt(path).reads),
       unverifiableSetup: () => unverifiableIn(requestFileAt(path))?.at,
       open({ isTimedOnly, ...setting }) {
         const file = requestFileAt(path);

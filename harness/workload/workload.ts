@@ -164,6 +164,7 @@ export class RunningLoad implements Workload {
     this.#isFaultWindow = name === "fault";
     for (const { cleaner } of this.#probing) cleaner?.measuring(this.#isFaultWindow);
     for (const { probe } of this.#probing) probe.phase(name);
+    for (const { requests } of this.#spaces) requests?.phase(name);
     this.#options.recorder.phase(name);
   }
 

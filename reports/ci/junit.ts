@@ -3,6 +3,7 @@
 import { caveatText, failuresOf, figuresOf } from "../model/figures.ts";
 import { formatBlocks, formatMs } from "../model/format.ts";
 import { groupBy } from "../model/lists.ts";
+import { storyTexts } from "../model/stories.ts";
 import { plainText, xmlText } from "../support/escape.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
@@ -66,7 +67,10 @@ function testCase(test: TestCase): readonly string[] {
   const body: string[] = [];
   if (element === "skipped") body.push(`<skipped ${message}/>`);
   else if (element !== null) {
-    const text = [...why, ...(replay === undefined ? [] : [`replay: ${replay}`])].map(xmlText);
+    const story = run === undefined ? [] : storyTexts(run.verdict);
+    const text = [...story, ...why, ...(replay === undefined ? [] : [`replay: ${replay}`])].map(
+      xmlText,
+    );
     body.push(`<${element} type="${status}" ${message}>${text.join("\n")}</${element}>`);
   }
   if (run !== undefined) {

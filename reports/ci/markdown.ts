@@ -1,6 +1,7 @@
 /** Renders a command's results as GitHub-flavoured Markdown, for a CI job's step summary. */
 
 import { quoteTexts } from "../model/quotes.ts";
+import { storyTexts } from "../model/stories.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
 import { baselineNotes, comparisonTable } from "./comparison.ts";
@@ -60,5 +61,9 @@ function failureBlocks({ group, name, status, why, replay, run }: TestCase): rea
   const code = [...quotes, ...(replay === undefined ? [] : [replay])].map(
     (line) => `    ${plainText(line)}`,
   );
-  return [`**${status.toUpperCase()}** ${markdownText(text)}`, ...code];
+  const story = (run === undefined ? [] : storyTexts(run.verdict)).map(
+    (line) => `    ${plainText(line)}`,
+  );
+  const told = story.length === 0 ? [] : [story.join("\n")];
+  return [`**${status.toUpperCase()}** ${markdownText(text)}`, ...told, ...code];
 }

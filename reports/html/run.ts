@@ -35,6 +35,7 @@ import {
   withLines,
 } from "./parts.ts";
 import { callMap } from "./service-table.ts";
+import { storySection } from "./stories.ts";
 import { type Content, type Html, html } from "./template.ts";
 import { timeCharts } from "./time-charts.ts";
 
@@ -80,6 +81,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
       [title && `${title} · `, view.setting, ` · ${originOf([run])}`],
     ),
     scopeNotes([verdict]).map(note),
+    verdict.stories?.map(storySection),
     headline(view),
     view.replay === SUITE_REPLAY
       ? note(`To repeat this, ${SUITE_REPLAY}.`)

@@ -12,6 +12,7 @@ const ROUTINE = [
   /^TCP handshakes were not delayed\.$/,
   /^a request file reads only at the end$/,
   /^only a read that lists all writes can show duplicates$/,
+  /^only a read by \{\{id\}\} or a listing can count the copies of a write$/,
 ];
 
 /** @param fact a note, or a check that was not judged with the reason as its detail */

@@ -145,7 +145,12 @@ function warningsOf(document: VerdictDocument): readonly Fact[] {
     ...optional("warning", document.overload, "unknown"),
     ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
     ...expectedViolations(document),
-    ...(system?.warnings ?? []).flatMap((text) => optional("warning", text, "unknown")),
+    ...document.checks.flatMap(({ code, why }) =>
+      optional("allowed", code === "allowed" ? why : undefined, "unknown"),
+    ),
+    ...(system?.warnings ?? [])
+      .filter((text) => !document.stories?.some(({ remedy }) => remedy === text))
+      .flatMap((text) => optional("warning", text, "unknown")),
     ...(system?.notes ?? []).map((value) => minorIfRoutine({ label: "note", value })),
     ...outages(document),
     ...drWarnings(document),

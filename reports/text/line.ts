@@ -9,6 +9,7 @@ import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { failureFigures } from "./failure-figures.ts";
 import { quoteLines } from "./quotes.ts";
+import { storyBlock } from "./stories.ts";
 import { COLOURS, verdictWord } from "./verdict.ts";
 
 const INDENT = "  ";
@@ -104,13 +105,14 @@ export function renderReason(document: VerdictDocument, screen: Screen): string 
 }
 
 function reason(
-  { verdict, scenario }: VerdictDocument,
+  { verdict, scenario, stories = [] }: VerdictDocument,
   view: SummaryView,
   screen: Screen,
 ): Lines[] {
   const word = verdictWord(verdict, screen);
   return [
     [`${word}  ${plainText(`${scenario}  ${view.setting}`)}`],
+    ...stories.map((story) => storyBlock(story, screen)),
     rows(view.problems, screen),
     quoteLines(view.quotes, screen),
   ];

@@ -26,6 +26,7 @@ import { painter, type Screen, wrap } from "../support/screen.ts";
 import { experimentBlocks } from "./experiment.ts";
 import { commandRow } from "./line.ts";
 import { quoteLines } from "./quotes.ts";
+import { storyBlock } from "./stories.ts";
 
 const FAILURES_MAX = 10;
 /** Columns of the service table, which add up to 80 without the last gap. */
@@ -79,7 +80,8 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
       const why = isRecovered ? [] : [...figuresOf(run).reasons, ...hint];
       const status = isRecovered ? "finding" : run.verdict;
       const quotes = quoteViews(run);
-      return findingBlock({ status, title, why, quotes, replay: run.replay }, screen);
+      const block = findingBlock({ status, title, why, quotes, replay: run.replay }, screen);
+      return [...block, ...(run.stories ?? []).flatMap((story) => storyBlock(story, screen))];
     }),
     ...[...summary.tests, ...batchCases(summary)].map(({ status, group, name, why, replay }) =>
       findingBlock(
@@ -180,13 +182,17 @@ function tableLines(table: readonly (readonly string[])[], screen: Screen): read
   });
 }
 
-function failureLines({ group, name, status, why, replay }: TestCase, screen: Screen): string[] {
+function failureLines(
+  { group, name, status, why, replay, run }: TestCase,
+  screen: Screen,
+): string[] {
   const details = why.flatMap((reason) => wrap(plainText(reason), screen.width - 2));
   if (replay !== undefined) details.push(plainText(replay));
   // tap names a failed assertion by its message, which the details repeat.
   const title = `${group}, ${name.replace(` > ${why[0]}`, "")}`;
   return [
     `${paintStatus(status.toUpperCase(), screen)}  ${plainText(title)}`,
+    ...(run?.verdict.stories ?? []).flatMap((story) => storyBlock(story, screen)),
     ...details.map((line) => `  ${line}`),
   ];
 }

@@ -10,6 +10,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-not-started",
   "guest-files",
   "guest-log",
+  "guest-log-around",
   "guest-data",
   "guest-disk-wait",
   "guest-load",

@@ -3,6 +3,7 @@
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { revisionOf } from "../../../harness/record/project.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { renderAnnotations } from "../../../reports/ci/annotations.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
 import { type ReportFile, writeReports } from "../../uses/ci/reporters.ts";
@@ -22,6 +23,9 @@ export async function publish(results: RunSummary, output: Output, shell: Shell)
   const { files, json, text } = output;
   shell.out(text ?? (json ? encodeSummary(summary) : renderSummary(summary, shell.outScreen)));
   await writeReports(summary, files);
+  // GitHub reads commands from both streams, and standard output may be JSON.
+  if (files.some(({ name }) => name === "github") && shell.env["GITHUB_ACTIONS"] === "true")
+    shell.err(renderAnnotations(summary, shell.env["GITHUB_WORKSPACE"] ?? shell.cwd));
   // Without --reporter, the last line of a single scenario is its run folder; scripts rely on it.
   // A page that is the only report is for a person, who needs one path.
   const isPageOnly = files.length === 2 && files[1]?.name === "html";

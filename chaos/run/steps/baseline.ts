@@ -13,6 +13,7 @@ import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { FAILED_SHARE_MAX } from "../../../harness/workload/probe/steadiness.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";
 
@@ -75,8 +76,17 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
     if (slowDown(run)) partialBaselines = 0;
     else if (isLasting && health === "limited") throw await noBaseline(run, health, withinMs);
   }
+  await outlastAllowedLoss(run);
   await run.lastly?.();
   await workload.phase("fault");
+}
+
+/** If the file allows the loss of young writes, some must be older than that at the first fault. */
+async function outlastAllowedLoss({ rig, load, onProgress }: BaselineRun): Promise<void> {
+  const lossMs = traitsOf(load.spec.workload).requests?.allowedLossMs();
+  if (lossMs === undefined) return;
+  onProgress(`waiting ${lossMs / 1_000} s, so that some writes are older than @allow loss accepts`);
+  await rig.waitFor(() => false, rig.now() + 1_000 * lossMs);
 }
 
 /** False if the user has set the rate, or it is the lowest. */

@@ -9,6 +9,7 @@ import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
 import { countFalseFailovers } from "../../../harness/check/recovery/false-failovers.ts";
 import { operationsOf } from "../../../harness/check/shared/operations.ts";
+import { storiesOf } from "../../../harness/check/stories/stories.ts";
 import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
@@ -17,7 +18,7 @@ import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { sumUpExpectations } from "./expectations.ts";
-import { factsOf, type Judged } from "./facts.ts";
+import { type Facts, factsOf, type Judged } from "./facts.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { isStuck, settle, settleGate } from "./pipeline.ts";
 import { checkersFor } from "./registry.ts";
@@ -70,9 +71,18 @@ function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
     ...system,
     ...facts.figures,
     ...(gates.length === 0 ? {} : { gates }),
+    ...storiesIn(facts, checks),
     verdict: composeVerdict(checks),
     checks,
   };
+}
+
+function storiesIn(
+  { operations, events, plan }: Facts,
+  checks: readonly CheckResult[],
+): Pick<Judged, "stories" | "requestFile"> {
+  const stories = storiesOf(operations, events, checks);
+  return stories.length === 0 ? {} : { stories, requestFile: plan.workload.spec.workload ?? "" };
 }
 
 interface Part extends Judged {
@@ -142,6 +152,8 @@ function worstOf(parts: readonly Part[]): Judged {
   const { calmWriteMs } = highest((part) => part.calmWriteMs?.p95 ?? 0);
   const found = Object.entries({
     calmWriteMs,
+    stories: parts.find((part) => part.stories)?.stories,
+    requestFile: parts.find((part) => part.stories)?.requestFile,
     splitBrain: parts.find((part) => part.splitBrain)?.splitBrain,
     overload: parts.find((part) => part.overload)?.overload,
     intendedOutage: parts.find((part) => part.intendedOutage)?.intendedOutage,

@@ -52,7 +52,7 @@ function withoutCopies(
   hasListing: boolean,
 ): CheckResult {
   for (const { id, readings } of writes) {
-    const doubt = readings.find((reading) => reading.doubt !== undefined)?.doubt;
+    const doubt = readings.find((it) => it.doubt && !it.read.allows?.duplicates)?.doubt;
     if (doubt === undefined) continue;
     return { name, verdict: "unknown", why: `id ${id} may be stored twice: ${doubt}` };
   }

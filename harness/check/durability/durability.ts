@@ -5,21 +5,22 @@
 
 import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
-import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { formatDuration } from "../../support/input/duration.ts";
+import { allowedLossMsOf, promisedOf } from "../requests/allowances.ts";
+import { isMiss, isUnanswered, type Reading } from "../requests/readings.ts";
 import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
-import { commonestFirst } from "../shared/stats.ts";
+import { commonestFirst, partitionPoint } from "../shared/stats.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
-import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
+import { ageMsAt, type Hit, hitFinder } from "./loss-age.ts";
+import { type AcknowledgedWrite, checkWrites, errorsIn } from "./read-back.ts";
 
 export interface DurabilityFigures {
   readonly check: CheckResult;
   readonly lost: {
     readonly acknowledged: number;
-    /**
-     * Time from the oldest lost acknowledgement to the last fault before the loss was seen (without
-     * a fault, to that read), or to the newest lost acknowledgement if later. Null: nothing lost.
-     */
+    /** See `Loss`. Null: nothing lost. */
     readonly oldestMs: number | null;
   };
   readonly acknowledged: number;
@@ -48,15 +49,37 @@ export function durabilityOf(
 ): DurabilityFigures {
   const checked = writes.filter(isChecked).length;
   const lost = writes.filter((write) => write.outcome.kind === "lost");
-  const unanswered = writes.filter((write) => write.outcome.kind === "unanswered");
-  const instants = faultsOf(events).map((fault) => fault.at);
-  const newest = lost.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
-  const ages = lost.map((write) => ageMs(write, instants, newest));
-  const oldestMs = ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
+  const hitAfter = hitFinder(events, writes[0]?.failures ?? []);
+  const hitOf: HitOf = (write) => hitAfter(write.firstSentAt ?? write.operation.invokedAt);
+  const ageOf = (write: AcknowledgedWrite): number | undefined =>
+    ageMsAt(hitOf(write), write.ackedAt);
+  const promised = (write: AcknowledgedWrite): readonly Reading[] | undefined =>
+    write.readings && promisedOf(write.readings, ageOf(write));
+  const broken = lost.filter((write) => promised(write)?.some(isMiss) ?? true);
+  const unanswered = writes.flatMap((write) => unansweredOf(write, promised(write)));
+  const oldestMs = oldestOf(lost, hitOf, events);
+  const reads = writes
+    .find(({ readings = [] }) => readings.length > 0)
+    ?.readings?.map(({ read }) => read);
   const kept = writes.find(({ outcome }) => outcome.kind === "kept")?.outcome;
-  const reads = kept?.kind === "kept" ? kept.by : undefined;
+  const accepted =
+    writes.filter((write) => write.outcome.kind === "unanswered").length - unanswered.length;
+  const check = summarize({
+    acknowledged: writes.length,
+    checked: checked + Math.max(0, accepted),
+    lost: broken,
+    unanswered,
+    oldestMs: oldestOf(broken, hitOf, events),
+    reads: kept?.kind === "kept" ? kept.by : undefined,
+  });
+  const limitMs = allowedLossMsOf(reads ?? []);
+  const ages =
+    limitMs === undefined ? [] : writes.filter(isChecked).flatMap((it) => ageOf(it) ?? []);
   return {
-    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs, reads }),
+    check:
+      limitMs === undefined
+        ? check
+        : withAllowance(check, lost.length - broken.length, ages, limitMs),
     lost: { acknowledged: lost.length, oldestMs },
     acknowledged: writes.length,
     checked,
@@ -68,11 +91,68 @@ export function isChecked({ outcome }: AcknowledgedWrite): boolean {
   return outcome.kind === "kept" || outcome.kind === "lost";
 }
 
-function ageMs(write: AcknowledgedWrite, instants: readonly Micros[], newest: Micros): number {
-  if (write.outcome.kind !== "lost") return 0;
-  const { seenAt } = write.outcome;
-  const last = instants.findLast((instant) => instant <= seenAt) ?? seenAt;
-  return (Math.max(last, newest) - write.ackedAt) / 1_000;
+type HitOf = (write: AcknowledgedWrite) => Hit | undefined;
+
+/**
+ * Writes may also be lost for a while after a fault, as on a host that was cut off. The age then
+ * runs to the newest of those. If the losses outlast the last fault, no single fault accounts for
+ * any of them, so every age does.
+ */
+function oldestOf(
+  lost: readonly AcknowledgedWrite[],
+  hitOf: HitOf,
+  events: readonly RunEvent[],
+): number | null {
+  const acks = lost.map(({ ackedAt }) => ackedAt).sort((left, right) => left - right);
+  const lastFaultAt = faultsOf(events).at(-1)?.at;
+  const hasOutlasted = lost.some((write) => hitOf(write) === undefined);
+  return lost.reduce<number | null>((oldest, write) => {
+    const { span, isLast = true, noticedAt = 0 } = hitOf(write) ?? {};
+    const seenAt = write.outcome.kind === "lost" ? write.outcome.seenAt : 0;
+    const faultAt = Math.min(span?.from ?? lastFaultAt ?? seenAt, seenAt);
+    const newest =
+      isLast || hasOutlasted
+        ? acks.at(-1)
+        : acks[partitionPoint(acks, (at) => at <= noticedAt) - 1];
+    return Math.max(oldest ?? 0, (Math.max(faultAt, newest ?? 0) - write.ackedAt) / 1_000);
+  }, null);
+}
+
+/** The write, if a read to which the promise applies gave no answer for it, and none misses it. */
+function unansweredOf(
+  write: AcknowledgedWrite,
+  promised: readonly Reading[] | undefined,
+): readonly AcknowledgedWrite[] {
+  if (promised === undefined) return write.outcome.kind === "unanswered" ? [write] : [];
+  if (promised.some(isMiss) || !promised.some(isUnanswered) || write.outcome.kind === "unchecked")
+    return [];
+  return [
+    {
+      ...write,
+      outcome: { kind: "unanswered", errors: errorsIn(promised, write.readings?.length ?? 0) },
+    },
+  ];
+}
+
+/** @param ages of the checked writes that a fault came after */
+function withAllowance(
+  check: CheckResult,
+  allowed: number,
+  ages: readonly number[],
+  limitMs: number,
+): CheckResult {
+  const limit = formatDuration(limitMs);
+  const accepted = `@allow accepts ${counted(allowed, "lost write")}`;
+  if (check.verdict !== "pass")
+    return allowed === 0 ? check : { ...check, why: `${check.why}; besides, ${accepted}` };
+  if (ages.length === 0) return check;
+  const held = ages.filter((ageMs) => ageMs > limitMs).length;
+  if (held === 0) {
+    const why = `${accepted}, and no write was older than ${limit} at a fault, so none was held to the promise`;
+    return { name: check.name, verdict: "unknown", why };
+  }
+  const why = `${accepted}; ${counted(held, "write")} older than ${limit} at a fault ${held === 1 ? "was" : "were"} held to the promise, and none is missing`;
+  return { ...check, code: "allowed", why };
 }
 
 function summarize(found: {

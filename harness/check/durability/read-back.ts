@@ -14,6 +14,7 @@ import {
 } from "../requests/readings.ts";
 import { unmetBy } from "../requests/showing.ts";
 import type { Operation } from "../shared/operations.ts";
+import { failureTimesOf } from "./loss-age.ts";
 
 export type WriteOutcome =
   /** `by`: the reads of a request file that were asked. */
@@ -29,8 +30,6 @@ export type WriteOutcome =
       readonly isStalled?: true;
       /** `found` is the error with which its read keeps failing. */
       readonly isDestroyed?: true;
-      /** What each read of a request file shows of it. Absent in a record before 0.12.0. */
-      readonly readings?: readonly Reading[];
     }
   /** Every read-back failed or got no reply. */
   | { readonly kind: "unanswered"; readonly errors: readonly string[] }
@@ -41,6 +40,12 @@ export interface AcknowledgedWrite {
   readonly operation: Operation;
   readonly ackedAt: Micros;
   readonly outcome: WriteOutcome;
+  /** What each read of a request file shows of it. Absent in a record before 0.12.0. */
+  readonly readings?: readonly Reading[] | undefined;
+  /** The start of its first attempt, if it is a retry. */
+  readonly firstSentAt?: Micros | undefined;
+  /** When the other writes of its history failed. All writes share this list. */
+  readonly failures?: readonly Micros[];
 }
 
 /**
@@ -56,6 +61,11 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
   const hasStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
   const by = readsOf(operations);
   const kept: WriteOutcome = by.length === 0 ? KEPT : { kind: "kept", by };
+  const failures = failureTimesOf(operations);
+  const firstAttempts = finalReads
+    ? operations.filter((it) => it.role !== "readback" && !it.isRetry)
+    : [];
+  const sentAt = new Map(firstAttempts.map((it) => [idOf(it), it.invokedAt]));
   const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
@@ -67,7 +77,14 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
     if (isChecked && readings !== undefined) outcome = outcomeOfReadings(readings, operation, use);
     else if (isChecked) outcome = outcomeOf(operation, end.at, use);
     if (hasStalled && outcome.kind === "lost") outcome = { ...outcome, isStalled: true };
-    checked.push({ operation, ackedAt: end.at, outcome: outcome === KEPT ? kept : outcome });
+    const firstSentAt = operation.isRetry && sentAt.get(idOf(operation));
+    const more = { failures, ...(readings && { readings, firstSentAt }) };
+    checked.push({
+      operation,
+      ackedAt: end.at,
+      outcome: outcome === KEPT ? kept : outcome,
+      ...more,
+    });
   }
   return checked;
 }
@@ -113,21 +130,25 @@ function outcomeOfReadings(
   const misses = readings.filter(isMiss);
   const miss = misses.find(({ showing }) => showing !== "destroyed") ?? misses[0];
   if (miss === undefined) {
-    const errors = readings.filter(isUnanswered).map(({ read: { name }, showing, error }) => {
-      const code = showing === "unreadable" ? UNREADABLE : "";
-      return `${code}${readings.length > 1 ? `${name}: ` : ""}${error}`;
-    });
+    const errors = errorsIn(readings, readings.length);
     return errors.length === 0 ? KEPT : { kind: "unanswered", errors };
   }
   return {
     kind: "lost",
     seenAt: read.invokedAt,
     found: describeMiss(miss, write),
-    readings,
     ...(readings.length > 1 && { missedBy: misses.map(({ read: { name } }) => name) }),
     ...(isStalled(miss.read) && { isStalled: true }),
     ...(miss.showing === "destroyed" && { isDestroyed: true }),
   };
+}
+
+/** @param asked how many reads were asked for the write */
+export function errorsIn(readings: readonly Reading[], asked: number): readonly string[] {
+  return readings.filter(isUnanswered).map(({ read, showing, error }) => {
+    const code = showing === "unreadable" ? UNREADABLE : "";
+    return `${code}${asked > 1 ? `${read.name}: ` : ""}${error}`;
+  });
 }
 
 function describeMiss({ read, showing, answer, error }: Reading, write: Operation): string {

@@ -2,10 +2,12 @@
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { isUnanswered, readsOf } from "../requests/readings.ts";
 import type { Operation } from "../shared/operations.ts";
+import { counted } from "../shared/wording.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
+import { type Case, casesOf } from "./cases.ts";
 import { checkConsistency } from "./consistency.ts";
 import { checkDuplicates } from "./duplicates.ts";
-import { traceWrites } from "./fates.ts";
+import { type TracedWrite, traceWrites } from "./fates.ts";
 import { faultSpansOf } from "./interrupted.ts";
 import { checkReads } from "./reads.ts";
 
@@ -26,10 +28,30 @@ export function checkRequestFile(
   const writes = traceWrites(operations);
   const reads = readsOf(operations);
   const faults = faultSpansOf(events);
+  const cases = reads.some(({ allows }) => allows) ? casesOf(writes, operations, events) : [];
+  /** Runs a check on the writes that no `@allow` accepts, and counts the others in its result. */
+  const ofPromised = (
+    name: Case["check"],
+    noun: string,
+    check: (writes: readonly TracedWrite[]) => CheckResult,
+  ): CheckResult => {
+    const allowed = new Set(
+      cases.flatMap((it) => (it.check === name && it.isAllowed ? it.write : [])),
+    );
+    const result = check(writes.filter((write) => !allowed.has(write)));
+    if (allowed.size === 0) return result;
+    const accepted = `@allow accepts ${counted(allowed.size, noun)}`;
+    if (result.verdict !== "pass") return { ...result, why: `${result.why}; besides, ${accepted}` };
+    const why = result.isSkipped ? accepted : `${accepted}; the other ${result.why}`;
+    return { name, verdict: "pass", code: "allowed", why };
+  };
+  const atomicity = ofPromised("atomicity", "half-done write", (some) =>
+    checkAtomicity(some, reads, faults),
+  );
   return [
     ...checkReads(operations, writes, events),
-    ...(reads.length === 0 ? [] : [checkAtomicity(writes, reads, faults)]),
+    ...(reads.length === 0 ? [] : [atomicity]),
     ...checkConsistency(reads),
-    checkDuplicates(writes, reads, faults),
+    ofPromised("duplicates", "doubled write", (some) => checkDuplicates(some, reads, faults)),
   ];
 }

@@ -10,6 +10,7 @@ import { runChecker } from "../checker.ts";
 import { checkDurability } from "../durability/durability.ts";
 import { checkRequestFile } from "../durability/request-file.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
+import { allowedLossMsOf } from "../requests/allowances.ts";
 import { finalReadsIn, readsOf } from "../requests/readings.ts";
 import { type AnyOperation, countOperations, isKeyValue } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
@@ -79,6 +80,8 @@ function checkKeys(
   const other = history.operations.find((operation) => !isKeyValue(operation))?.workload;
   const why = `the operations of the workload ${other} were not checked: use --model, or check the run's folder`;
   const operations = history.operations.filter(isKeyValue);
+  if (allowedLossMsOf(readsOf(operations)) !== undefined)
+    throw new UsageError("@allow loss needs the times of the faults", "Check the run's folder.");
   const isOfRequestFile = readsOf(operations).length > 0;
   return [
     // A request file reads only at the end, and its raw answers decide.

@@ -23,6 +23,11 @@ export function meets({ status, holds }: ReadAnswer): boolean {
   return status !== null && holds.every(Boolean);
 }
 
+/** Its reply for a whole write is a refusal, such as a 404. */
+export function isDeletion({ proof }: ReadDescription): boolean {
+  return Number(proof?.whole[0]?.status) >= 300;
+}
+
 export function hasOwnRule({ expects = [USUAL_STATUS] }: ReadDescription): boolean {
   return expects.length > 1 || expects[0] !== USUAL_STATUS;
 }

@@ -16,6 +16,7 @@ import { RUN_FILES } from "../../record/run-folder.ts";
 import type { ProbeStatus } from "../../rig/client.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { addSecretPattern } from "../../support/secrets.ts";
 import type { GuestClient } from "../../workload/contract.ts";
 import type { SiteTarget } from "../../workload/places.ts";
 import { slowerPeriodUs } from "../../workload/probe/capacity.ts";
@@ -61,6 +62,7 @@ const LineSchema = v.union([
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
   v.object({ progress: v.string() }),
+  v.object({ secret: v.object({ source: v.string(), flags: v.string() }) }),
   v.object({ failed: v.string(), hint: v.string(), code: v.optional(v.string()) }),
 ]);
 
@@ -187,6 +189,7 @@ function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions
     if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
     if ("drained" in line.value) drained.resolve();
     if ("finishing" in line.value) received.heartbeats += 1;
+    if ("secret" in line.value) addSecretPattern(line.value.secret);
     if ("progress" in line.value) received.onProgress?.(line.value.progress);
     if ("failed" in line.value) {
       const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";

@@ -16,10 +16,12 @@ import type { Recorder, Slot } from "../history/recorder.ts";
 import { firstWrite } from "./proof/first-write.ts";
 import { confirm, prove } from "./proof/proof.ts";
 import type { WithCopy } from "./read-back/capacity.ts";
+import { quoteExamples } from "./read-back/examples.ts";
 import { ReadBack } from "./read-back/final-reads.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
 import { recordAnswers } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
+import { Suspects } from "./read-back/suspects.ts";
 import { Application, type Write } from "./sending/application.ts";
 import { nextId } from "./sending/ids.ts";
 import { READ_TIMEOUT_MS, type Reader } from "./sending/reader.ts";
@@ -83,6 +85,7 @@ export class RequestLoad {
   readonly #writer: Writer;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
+  #suspects: Suspects | undefined;
   #renewalsBefore = 0;
   /** The unchecked writes that `readEndpoint` has yet to read, and those that it has read. */
   readonly #unread: Write[] = [];
@@ -113,7 +116,9 @@ export class RequestLoad {
       recorder,
       choiceOf: (id) => this.#choiceOf(id),
       lockMs: Math.max(DRAIN_MS, this.#drainMs),
+      onFailed: () => this.#suspects?.onFailed(),
       onAcknowledged: () => {
+        this.#suspects?.onAcknowledged();
         // Under an emulator, a read must not add to the writes that wait.
         if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();
@@ -152,6 +157,9 @@ export class RequestLoad {
       if (!this.#isClosed) throw error;
     }
     this.#renewalsBefore = known.application.renewals;
+    // An emulated VM has no time to spare for more reads.
+    if (onProgress !== undefined && warmsEmulator !== true)
+      this.#suspects = new Suspects(this.#reader, this.#writer, onProgress);
     if (target.deployment?.startCopy !== undefined) return;
     // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
     const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
@@ -159,6 +167,11 @@ export class RequestLoad {
       const watcher = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(watcher, read));
     }
+  }
+
+  /** Call it when the baseline begins, and when the faults do. */
+  phase(name: "calm" | "fault"): void {
+    this.#suspects?.phase(name);
   }
 
   /** The probe's next operation. */
@@ -206,6 +219,7 @@ export class RequestLoad {
 
   /** Call it once the load has stopped. Only `readBack` sends further retries. */
   finishRetries(deadline: Micros): Promise<void> {
+    this.#suspects?.stop();
     return this.#writer.finish(deadline);
   }
 
@@ -229,8 +243,9 @@ export class RequestLoad {
       onProgress,
     });
     await readBack.run();
+    const exchanges = await quoteExamples(readBack, this.#reader);
     const listKey = this.#isOneListing ? this.#listKey : undefined;
-    if (!this.#isClosed) recordAnswers(slot, readBack, writes, listKey);
+    if (!this.#isClosed) recordAnswers(slot, readBack, writes, { listKey, exchanges });
   }
 
   /** Tests whether the faults have cost the application some of its capacity. Call it last. */
@@ -245,6 +260,7 @@ export class RequestLoad {
 
   close(): void {
     this.#isClosed = true;
+    this.#suspects?.stop();
     this.#writer.close();
     for (const sender of this.#senders) sender.close();
   }

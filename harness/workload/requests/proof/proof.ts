@@ -9,7 +9,9 @@ import { HarnessError } from "../../../support/errors.ts";
 import type { Exchange, Write } from "../sending/application.ts";
 import { canList, idsIn, nextId } from "../sending/ids.ts";
 import { awaitShown, drain, Inquiry, NO_WRITE, type Wait } from "../sending/inquiry.ts";
+import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
+import { allowLinesOf } from "../syntax/allowances.ts";
 import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
 import { CORRECT, firstWrite, type Progress } from "./first-write.ts";
 import { describePurpose } from "./purpose.ts";
@@ -40,6 +42,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   await learnWhole(tracing(), write);
   if (cut !== undefined) await Promise.all(tracing().inquiries.map((it) => learnCut(it, cut)));
   await requireInvariants(reader, all);
+  for (const inquiry of all) await noteExample(reader, inquiry);
   for (const { description } of all)
     onProgress?.(
       describePurpose(
@@ -88,6 +91,24 @@ function note({ habits }: Inquiry, lesson: Partial<ReadProof>): void {
   const { description } = habits;
   const proof = { whole: [], ...description.proof, ...lesson };
   habits.description = { ...description, proof } satisfies ReadDescription;
+}
+
+async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
+  const { read } = inquiry;
+  const [line] = isTracing(inquiry) ? [] : allowLinesOf(read.block);
+  if (line !== undefined)
+    throw refusal(
+      reader,
+      `${line.at}: ${read.name} states an invariant, which follows no single write`,
+      [],
+      "Remove the @allow.",
+    );
+  const write = isTracing(inquiry)
+    ? reader.application.provenWrites.find((it) => inquiry.shows(it))
+    : NO_WRITE;
+  await inquiry.ask(write === undefined ? [] : [write]);
+  if (write !== undefined && inquiry.last?.failure === null)
+    note(inquiry, { example: quote(inquiry.last, reader, write.id || undefined) });
 }
 
 /** Sends a write without its last request. Undefined unless it has several. */

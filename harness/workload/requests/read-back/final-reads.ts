@@ -27,6 +27,7 @@ import {
   NO_WRITE,
   type Pending,
 } from "../sending/inquiry.ts";
+import { quote } from "../sending/quotes.ts";
 import { type Reader, writeSome } from "../sending/reader.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Trial, tryOnCopy } from "./capacity.ts";
@@ -75,6 +76,11 @@ export class ReadBack {
     return writes.filter((write) => !write.isOpen || inquiry.canAsk(write));
   }
 
+  /** The writes that are neither whole nor, if they are open, absent. */
+  unsettled(): readonly Write[] {
+    return [...new Set(this.#tracing.flatMap(this.#pending))].filter((it) => it !== NO_WRITE);
+  }
+
   async run(): Promise<void> {
     const { reader, onProgress } = this.#setting;
     const tracing = this.#tracing;
@@ -97,12 +103,13 @@ export class ReadBack {
   }
 
   #noteEnd(inquiry: Inquiry): void {
-    const { answers, listing, hasDisplaced, description } = inquiry;
+    const { answers, listing, hasDisplaced, description, last } = inquiry;
     const atRest = statesInvariant(inquiry) ? answers.get(NO_WRITE.id) : undefined;
     const newWrite = this.#newWrite && (answers.get(this.#newWrite.id) ?? atRest);
     const size = { rows: listing.rows || listing.counts.size, entries: entriesIn(listing) };
     this.#note(inquiry, {
       ...(atRest && { atRest }),
+      ...(atRest?.error && last?.failure && { exchange: quote(last, this.#setting.reader) }),
       ...(newWrite && { newWrite }),
       ...(description.by === "listing" && { size, ...(hasDisplaced && { hasDisplaced }) }),
     });
@@ -166,7 +173,7 @@ export class ReadBack {
     return this.#newWrite !== undefined && inquiry.shows(this.#newWrite);
   }
 
-  #readingsOf({ id, isOpen }: Write): readonly Reading[] {
+  readingsOf({ id, isOpen }: Write): readonly Reading[] {
     return this.#tracing.flatMap((inquiry) => {
       const answer = inquiry.answers.get(id);
       const read = this.describe(inquiry);
@@ -181,7 +188,7 @@ export class ReadBack {
     const isBroken = statesInvariant(inquiry) && !inquiry.answersFor([NO_WRITE]).some(meets);
     const read = this.describe(inquiry);
     const unsettled = this.askedOf(inquiry).filter((write) => {
-      if (write.isOpen) return !isAtRest(this.#readingsOf(write));
+      if (write.isOpen) return !isAtRest(this.readingsOf(write));
       const answer = inquiry.answers.get(write.id);
       return answer !== undefined && showingOf(answer, read, true) !== "whole";
     });

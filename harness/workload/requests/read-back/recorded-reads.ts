@@ -17,16 +17,18 @@ import type { Ending, SystemSession } from "../../../rig/connection.ts";
 import { type Choice, readBack } from "../../history/choice.ts";
 import type { Slot } from "../../history/recorder.ts";
 import type { Write } from "../sending/application.ts";
+import type { Examples } from "./examples.ts";
 import type { ReadBack } from "./final-reads.ts";
 
-/** @param listKey present if the writes are appends to this key */
+/** `listKey` is present if the writes are appends to that key. */
 export function recordAnswers(
   slot: Slot,
   done: ReadBack,
   writes: readonly Write[],
-  listKey: string | undefined,
+  { listKey, exchanges }: { readonly listKey: string | undefined; readonly exchanges: Examples },
 ): void {
   const reads = done.inquiries.map((inquiry) => done.describe(inquiry));
+  const once = { reads, ...(Object.keys(exchanges).length > 0 && { exchanges }) };
   const answers = answersOf(done);
   const finalReads = new FinalReads(reads, answers);
   const all = writes.map(({ id, isOpen }) => {
@@ -39,7 +41,7 @@ export function recordAnswers(
     const value = asked.flatMap(({ id, readings }) =>
       Array<string>(shownIn(readings[0]) ?? 0).fill(id),
     );
-    const details = { reads, answers: Object.fromEntries(answers) };
+    const details = { ...once, answers: Object.fromEntries(answers) };
     record(slot, readBack("list", listKey ?? "writes"), failure ?? { kind: "ok", value }, details);
     return;
   }
@@ -48,7 +50,7 @@ export function recordAnswers(
     const partlyShown = readings.flatMap((it) => (it.showing === "part" ? it.read.name : []));
     const missed = readings.some(isMiss) ? ({ kind: "ok", value: null } as const) : undefined;
     record(slot, readBack("read", id), missed ?? failureIn(readings) ?? { kind: "ok", value: id }, {
-      ...(index === 0 && { reads }),
+      ...(index === 0 && once),
       answers: { [id]: answers.get(id) ?? {} },
       shown,
       ...(partlyShown.length > 0 && { partlyShown }),

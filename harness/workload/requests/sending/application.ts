@@ -4,7 +4,7 @@
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addSecret } from "../../../support/secrets.ts";
+import { addSecret, hideSecrets } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import { objectionTo } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
@@ -42,6 +42,8 @@ export interface Exchange {
 export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
   /** It was not acknowledged. */
   readonly isOpen?: boolean;
+  /** See `Submission`. */
+  readonly log?: readonly Exchange[];
 }
 
 /** A write on its way. A retry continues at the request that failed, with the same values. */
@@ -53,6 +55,8 @@ export interface Submission {
   done: number;
   /** Its last request may have reached the application. */
   mayBeComplete: boolean;
+  /** Its exchanges with the start of each reply. Of a request's retries, only the last is kept. */
+  readonly log: Exchange[];
 }
 
 /** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
@@ -65,6 +69,9 @@ interface Session {
 const LOGIN_EVERY_MS = 500;
 /** In a reply to the setup, a shorter value that no request uses is a word or a count. */
 const SECRET_LENGTH_MIN = 8;
+
+/** Several times what a quote shows, so that no secret is cut before it is hidden. */
+const LOGGED_MAX = 2_000;
 
 export class Application {
   readonly file: RequestFile;
@@ -138,7 +145,7 @@ export class Application {
 
   begin(id: number): Submission {
     const drawn = drawValues(this.file.writes.flatMap(({ parts }) => parts));
-    return { id, drawn, picked: new Map(), done: 0, mayBeComplete: false };
+    return { id, drawn, picked: new Map(), done: 0, mayBeComplete: false, log: [] };
   }
 
   /**
@@ -161,6 +168,7 @@ export class Application {
       submission.mayBeComplete ||= request === write;
       const values = new Map([...drawn, ...picked]);
       const exchange = await this.#inSession(via, request, { id, picked: values });
+      addToLog(submission.log, exchange);
       for (const [part, value] of exchange.picked) picked.set(part, value);
       missing ??= exchange.missing;
       const failure = exchange.failure ?? this.#lackAfter(request, picked);
@@ -332,6 +340,22 @@ export class Application {
       return `status ${reply.status} to another page than usual`;
     return objectionTo(reply, expectation, true);
   }
+}
+
+function addToLog(log: Exchange[], exchange: Exchange): void {
+  const { request, reply, failure } = exchange;
+  if (log.at(-2)?.request === request) log.pop();
+  const { status = 0, headers: { location } = {}, body = "" } = reply ?? {};
+  // A slice of a string would keep all of it in memory.
+  const start =
+    body.length <= LOGGED_MAX
+      ? body
+      : Buffer.from(hideSecrets(body).slice(0, LOGGED_MAX)).toString();
+  log.push({
+    ...exchange,
+    reply: reply && { status, headers: location ? { location } : {}, body: start },
+    failure: failure && { kind: failure.kind, error: failure.error },
+  });
 }
 
 export function lacking({ at, text }: Reference): string {

@@ -5,12 +5,14 @@
  */
 import { showsWrite, wholeRangeOf } from "../../../check/requests/showing.ts";
 import type { ReadAnswer, ReadDescription } from "../../../record/request-details.ts";
+import { FAILED_BODY_READ_MAX } from "../../history/reply-excerpt.ts";
 import { hasErrors, resultsOf } from "../syntax/expectations.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render, renderBytes } from "../syntax/variables.ts";
 import { type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf } from "./ids.ts";
 import type { Habits } from "./lessons.ts";
+import { cleaned } from "./quotes.ts";
 import { IN_FLIGHT, inParallel, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
 import { likenessOf } from "./reply-shape.ts";
 
@@ -128,11 +130,10 @@ export class Inquiry {
     const holds = resultsOf(reply, expectation);
     if (content) holds.push(reply.bytes?.equals(renderBytes(content, id, values)) ?? false);
     if (failure === null) return { status: reply.status, holds };
-    const said = this.#reader
-      .hideSecrets(reply.body)
-      .replace(/\s+/g, " ")
-      .trim()
-      .slice(0, BODY_MAX);
+    const said = cleaned(reply.body.slice(0, FAILED_BODY_READ_MAX), this.#reader).slice(
+      0,
+      BODY_MAX,
+    );
     const isLikeAbsent = this.habits.absentReplies.some((samples) => likenessOf(...samples)(reply));
     return {
       status: reply.status,

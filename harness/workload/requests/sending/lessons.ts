@@ -28,8 +28,8 @@ export interface Lessons {
 }
 
 export function noLessons(reads: readonly Read[]): Lessons {
-  const habits = reads.map(({ name, at, by, rules }) => ({
-    description: { name, at, by, expects: rules, proof: { whole: [] } },
+  const habits = reads.map(({ name, at, by, rules, allows }) => ({
+    description: { name, at, by, expects: rules, ...(allows && { allows }), proof: { whole: [] } },
     absentReplies: [],
   }));
   return { repeatsId: false, newest: 0, habits };

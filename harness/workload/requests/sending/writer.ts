@@ -27,6 +27,7 @@ export interface WriterSetting {
   readonly recorder: Recorder | undefined;
   readonly choiceOf: (id: number) => KeyValueChoice;
   readonly onAcknowledged: () => void;
+  readonly onFailed: () => void;
   /** For how long a deferred write is retried. */
   readonly lockMs: number;
 }
@@ -59,7 +60,7 @@ export class Writer {
   get open(): readonly Write[] {
     return [...this.#unacknowledged.values()]
       .filter(({ submission }) => submission.mayBeComplete)
-      .map(({ submission: { id, picked } }) => ({ id, picked, isOpen: true }));
+      .map(({ submission: { id, picked, log } }) => ({ id, picked, log, isOpen: true }));
   }
 
   /** Sends a new write, or the rest of one that has failed. */
@@ -73,10 +74,11 @@ export class Writer {
     const { failure, picked, doubt } = exchange;
     if (failure === null) {
       this.#unacknowledged.delete(id);
-      this.acknowledged.push({ id, picked, doubt });
+      this.acknowledged.push({ id, picked, doubt, log: submission.log });
       this.#setting.onAcknowledged();
       return { kind: "ok", value: null };
     }
+    this.#setting.onFailed();
     const isRefused = earlier === undefined && failure.kind === "fail";
     const dueMs = exchange.request.flags.includes("retry")
       ? this.#nextAttempt(exchange, write, isRefused)

@@ -3,6 +3,7 @@
  * them redacted. An application may repeat them in an error or in its log, which reports quote.
  */
 import { unescape as decoded } from "node:querystring";
+import { HIDDEN } from "../../../support/secrets.ts";
 import type { Request } from "./request.ts";
 import type { Template } from "./variables.ts";
 
@@ -31,6 +32,17 @@ export function credentialsIn({ url, headers, body }: Request): readonly string[
   ].flat();
   const constant = found.filter((value) => !value.includes(VARYING) && !COMMON.test(value));
   return [...new Set(constant.flatMap((value) => [value, decoded(value.replaceAll("+", " "))]))];
+}
+
+export function isSecretName(name: string): boolean {
+  return SECRET_NAME.test(name.replace(/['"\]]+$/, ""));
+}
+
+/** Hides the value of each field that is named like a password or a token. */
+export function hideCredentials(text: string): string {
+  const hide = (field: string, name: string, value: string): string =>
+    isSecretName(name) ? field.slice(0, -value.length) + HIDDEN : field;
+  return FIELDS.reduce((rest, pattern) => rest.replace(pattern, hide), text);
 }
 
 function textOf(template: Template): string {

@@ -14,6 +14,8 @@ interface Condition {
   readonly text: string;
   readonly section: "body" | "headers";
   holds(reply: HttpReply): boolean;
+  /** The value that it tests, as a JSON field. Undefined if that is the whole body. */
+  describe(reply: HttpReply): string | undefined;
 }
 
 export interface Expectation {
@@ -53,7 +55,14 @@ function parseCondition(line: Line): Condition {
     operator === "==" || operator === "!="
       ? found === wanted
       : (found?.includes(wanted ?? operand) ?? false);
-  return { text: line.text, section, holds: (reply) => matches(read(reply)) !== isNegated };
+  const describe = (reply: HttpReply): string | undefined =>
+    path === "*" ? undefined : `${path}: ${JSON.stringify(read(reply) ?? null)}`;
+  return {
+    text: line.text,
+    section,
+    holds: (reply) => matches(read(reply)) !== isNegated,
+    describe,
+  };
 }
 
 export function isSuccess(status: number): boolean {

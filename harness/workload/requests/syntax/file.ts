@@ -9,6 +9,7 @@ import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { addSecret } from "../../../support/secrets.ts";
+import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
@@ -97,6 +98,11 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
   if (reads.length === 0 && sendsId) refuseMisspeltRead(ignored);
   refuseIdleRetry(sent, reads.length > 0 ? writes : []);
+  const [idle] = [...setup, ...(reads.length > 0 ? [] : writes)].flatMap((it) =>
+    allowLinesOf(it.block),
+  );
+  if (idle !== undefined)
+    throw mistake(idle, "@allow applies only to a read, or to the write of a file that has one");
   const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
   hideSecretsOf(sent, origins);
   const notes = [
@@ -136,7 +142,8 @@ function compileRead(block: Block, sources: Sources): Read {
   const isByLast = replies.some((source) => source === sources.roles.writes.at(-1));
   const byReply = isByLast ? "reply" : "step";
   const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
-  return { ...request, name: nameOf(block), by };
+  const allows = allowancesOf(block, sources.roles.writes);
+  return { ...request, name: nameOf(block), by, ...(allows && { allows }) };
 }
 
 /** @param retried the requests that can be retried */
@@ -219,7 +226,7 @@ function hintOnName(block: Block): readonly string[] {
   const [, start = "", rest] =
     /^([a-z]+(?=[\s_.:-])|read(?!y))[\s_.:-]*(\w[\w-]*)$/i.exec(given) ?? [];
   const word = start.toLowerCase();
-  const isNear = distance(word, "read") <= 1 || [...word].sort().join("") === "ader";
+  const isNear = distance(word, "read") <= 1 || Array.from(word).sort().join("") === "ader";
   if (rest === undefined || !isNear) return [];
   const name = `read-${rest.toLowerCase()}`;
   return [`${block.start.at}: ${given} is ignored. To check it, name it ${name}`];

@@ -38,7 +38,7 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
 }
 
 /** Until the proof, one that states an invariant counts as a listing. */
-export interface Read extends Request, Pick<ReadDescription, "name" | "by"> {}
+export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {}
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
 

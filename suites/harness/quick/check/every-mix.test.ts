@@ -112,7 +112,8 @@ async function mismatches(books: Books, kind: keyof typeof READS, endings: reado
       books.hasKeys = ending !== "retried without a key";
       await load.write(1);
       load.fault();
-      const { lost: _, code: __, ...checks } = await load.judge();
+      const { durability, atomicity, duplicates, reads } = await load.judge();
+      const checks = { durability, atomicity, duplicates, reads };
       load.close();
       const found = Object.entries(checks).flatMap(([name, text = "pass"]) =>
         text.startsWith("pass") ? [] : text.startsWith("fail") ? name : text,

@@ -47,7 +47,7 @@ await t.test("a job that stays pending is half done, with one read", async (t) =
   const atomicity = /^fail: 1 of 1 .*is in "read", but breaks @expect \$\.state == "done"$/;
   t.match(await load.judge(), { durability: /^pass/, atomicity });
   const history = {
-    format: "faultline",
+    format: "ndjson",
     operations: allOperationsOf(load.history.lines),
     truncated: null,
   } as const;
@@ -74,7 +74,10 @@ await t.test("a task's page needs no id", async (t) => {
   tasks.items.delete(tasks.last());
   await reused.write(1);
   t.match(await reused.judge(), { durability: /^unknown: .*got the same address/ });
-  await t.rejects(proved(t, tasks.shop, WRITE + read("read", path), FAST), { hint: /an @expect/ });
+  await t.rejects(proved(t, tasks.shop, WRITE + read("read", path), FAST), {
+    code: "BAD_REQUESTS",
+    hint: /an @expect/,
+  });
 });
 
 await t.test("a search that repeats its query needs no rule", async (t) => {
@@ -122,7 +125,10 @@ await t.test("a deletion must last, and a write that was cut before it is no fau
     `### write\n${deletion}${check}`,
     file.replace("GET http://cluster/keys/", "$&x"),
   ])
-    await t.rejects(proved(t, shop, wrong, FAST), { hint: /To test a deletion/ });
+    await t.rejects(proved(t, shop, wrong, FAST), {
+      code: "BAD_REQUESTS",
+      hint: /To test a deletion/,
+    });
 });
 
 await t.test("an invariant must hold in the proof, and at rest", async (t) => {

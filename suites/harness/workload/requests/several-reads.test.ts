@@ -119,7 +119,7 @@ await t.test("a name that is nearly read-… gets that hint", async (t) => {
     t.same(parse(name).notes, [`a.http:11: ${name} is ignored. To check it, name it read-ledger`]);
   for (const name of ["ready", "list-ledger"])
     t.match(parse(name).notes, [/not named write, read/]);
-  t.throws(() => parse("READ"), { hint: /starts with read-/ });
+  t.throws(() => parse("READ"), { code: "BAD_SCENARIO", hint: /starts with read-/ });
 });
 
 await t.test(

@@ -7,9 +7,12 @@ import type { Test } from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
+import { storiesOf } from "../../../../harness/check/stories/stories.ts";
 import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
 import { parseHistoryLine } from "../../../../harness/record/parse.ts";
+import type { HistoryLine } from "../../../../harness/record/types.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
+import { createRecorder } from "../../../../harness/workload/history/recorder.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
 import { RequestLoad, setupSentTo } from "../../../../harness/workload/requests/load.ts";
 import type { SetupRecord } from "../../../../harness/workload/requests/sending/setup-record.ts";
@@ -112,14 +115,15 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
 
 async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: Setting) {
   const { drainMs = 20, readyMs = 0, skipsPauses = false, earlierSetup, emulatedMs } = setting;
-  const { history, recorder, now } = bench();
+  const { history, now } = bench();
   let skippedUs = 0;
   const clock = { ...realClock(() => now() + skippedUs + 1_000 * (emulatedMs?.() ?? 0)) };
+  const recorder = createRecorder(history.write, clock.now);
   if (skipsPauses) {
-    const { until } = clock;
+    const real = { ...clock };
     clock.until = async (condition, deadline) => {
       // A long wait is for an event, and no pause.
-      if (deadline - clock.now() > 10_000_000) return until(condition, deadline);
+      if (deadline - clock.now() > 10_000_000) return real.until(condition, deadline);
       setting.onSkip?.((deadline - clock.now()) / 1_000);
       skippedUs += deadline - clock.now();
       return false;
@@ -174,28 +178,32 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     async judge() {
       await load.finishRetries(clock.now() + 600_000_000);
       await load.readBack(recorder.slot(), (line) => progress.push(line));
-      // Only what survives the history's file may decide.
-      const stored = history.lines.map((line) =>
-        parseHistoryLine(JSON.parse(JSON.stringify(line))),
-      );
-      const operations = operationsOf(stored.flatMap((line) => (line.ok ? line.value : [])));
-      const { check, lost } = checkDurability(operations, events);
-      const checks = checkRequestFile(operations, events);
-      const names = ["duplicates", "reads", "atomicity", "consistency"];
-      const [duplicates, reads, atomicity, consistency] = names.map((name) => {
-        const found = checks.find((one) => one.name === name);
-        return found && `${found.verdict}: ${found.why}`;
-      });
-      const durability = `${check.verdict}: ${check.why}`;
-      return {
-        lost: lost.acknowledged,
-        code: check.code,
-        durability,
-        duplicates,
-        reads,
-        atomicity,
-        consistency,
-      };
+      return checksOf(history.lines, events);
     },
+  };
+}
+
+function checksOf(lines: readonly HistoryLine[], events: readonly RunEvent[]) {
+  // Only what survives the history's file may decide.
+  const stored = lines.map((line) => parseHistoryLine(JSON.parse(JSON.stringify(line))));
+  const operations = operationsOf(stored.flatMap((line) => (line.ok ? line.value : [])));
+  const { check, lost } = checkDurability(operations, events);
+  const checks = checkRequestFile(operations, events);
+  const names = ["duplicates", "reads", "atomicity", "consistency"];
+  const [duplicates, reads, atomicity, consistency] = names.map((name) => {
+    const found = checks.find((one) => one.name === name);
+    return found && `${found.verdict}: ${found.why}`;
+  });
+  const durability = `${check.verdict}: ${check.why}`;
+  return {
+    lost: lost.acknowledged,
+    oldestMs: lost.oldestMs,
+    stories: storiesOf(operations, events, [check, ...checks]),
+    code: check.code,
+    durability,
+    duplicates,
+    reads,
+    atomicity,
+    consistency,
   };
 }

@@ -1,0 +1,45 @@
+/**
+ * Applies the `# @allow` lines of a request file, which state what the application does not
+ * promise. A write's age runs from its acknowledgement to the fault that hit it.
+ */
+import type { ReadDescription } from "../../record/request-details.ts";
+import type { Reading } from "./readings.ts";
+
+/** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
+const WRITE_BACK_MS = 40_000;
+const STEP_MS = 5_000;
+
+/** @param ageMs undefined if no fault came after the write */
+function covers(limitMs: number | undefined, ageMs: number | undefined): boolean {
+  return limitMs !== undefined && ageMs !== undefined && ageMs <= limitMs;
+}
+
+/** The readings to which the promise still applies, for a write of this age. */
+export function promisedOf(
+  readings: readonly Reading[],
+  ageMs: number | undefined,
+): readonly Reading[] {
+  const promised = readings.filter(({ read }) => !covers(read.allows?.lossMs, ageMs));
+  // The address of a write that is gone may have gone to another.
+  const isGone = ({ read, showing, answer }: Reading): boolean =>
+    covers(read.allows?.wholeLossMs, ageMs) && (showing === "absent" || answer?.isReused === true);
+  return promised.some(({ showing }) => showing === "absent") && promised.every(isGone)
+    ? []
+    : promised;
+}
+
+/** Older writes are held to the promise in every read. Undefined if the file allows no loss. */
+export function allowedLossMsOf(
+  reads: readonly Pick<ReadDescription, "allows">[],
+): number | undefined {
+  const limits = reads.flatMap(({ allows }) =>
+    [allows?.lossMs ?? [], allows?.wholeLossMs ?? []].flat(),
+  );
+  return limits.length === 0 ? undefined : Math.max(...limits);
+}
+
+/** The line that accepts losses up to this age, also if a later crash finds older unsynced data. */
+export function allowLineFor(oldestMs: number): string {
+  const ms = Math.max(WRITE_BACK_MS, STEP_MS * Math.ceil(oldestMs / STEP_MS + 1));
+  return `# @allow loss ${ms / 1_000}s`;
+}

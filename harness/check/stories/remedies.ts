@@ -1,0 +1,78 @@
+/** The usual remedy for a finding of a request file, and the `@allow` line that would accept it. */
+import type { ReadDescription } from "../../record/request-details.ts";
+import type { Story } from "../../record/story.ts";
+import type { Case } from "../durability/cases.ts";
+import { endedAtOf } from "../durability/loss-age.ts";
+import type { FilesFinding } from "../native/lost-files.ts";
+import { allowLineFor } from "../requests/allowances.ts";
+import { isStalled } from "../requests/read-state.ts";
+import { isMiss, isThere } from "../requests/readings.ts";
+import { meets } from "../requests/showing.ts";
+
+export const INVARIANT_REMEDY =
+  "Change all the values that the invariant relates in one transaction, or repair them when the application starts.";
+
+/** Only `files` is evidence of a missing sync, so no other remedy advises one. */
+export function remedyFor({ check, write }: Case, files: FilesFinding | undefined): string {
+  const { readings, attempts, id } = write;
+  if (check === "duplicates")
+    return write.isRetried
+      ? "Commit the request's key in the same transaction as its effects, and reply to a retry from that record."
+      : "Work that a crash interrupts is repeated, so make it idempotent: give its effect a unique key, or commit it together with its mark as done.";
+  if (readings.some((it) => isMiss(it) && isStalled(it.read)))
+    return "A new write does not appear either, so check that the worker restarts, reconnects and takes over its old locks.";
+  const [from, to] = [attempts[0]?.invokedAt ?? 0, Math.max(...attempts.map(endedAtOf))];
+  const hasOwnFile = files?.files.some(
+    ({ path, changedAtUs }) => path.includes(id) || (changedAtUs >= from && changedAtUs <= to),
+  );
+  if (files !== undefined && (check === "durability" || hasOwnFile))
+    return `${files.evidence} ${files.advice}`;
+  const breaksRule = readings.some(
+    ({ showing, answer }) => showing === "part" && answer && !meets(answer),
+  );
+  if (check === "atomicity")
+    return breaksRule
+      ? "Finish or undo interrupted writes when the application starts. If it cancels them on purpose, let the @expect accept that state."
+      : "Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start.";
+  if (breaksRule || readings.some(isThere))
+    return "The write is stored, but its follow-up work is not. Commit that work, or a job for it, with the write, and take up unfinished jobs at the start.";
+  if (readings.some(({ showing }) => showing === "part"))
+    return "Commit all parts of the write in one transaction, before the reply.";
+  return "Reply only after the write is committed. A buffer or a queue in memory does not survive a crash.";
+}
+
+/** Undefined if no line would settle the check. */
+export function allowFor(
+  check: Case["check"],
+  all: readonly Case[],
+  reads: readonly ReadDescription[],
+): Story["allow"] {
+  const own = all.filter((it) => it.check === check);
+  const placesOf = (cases: readonly Case[], isWrong = isMiss): readonly string[] =>
+    reads
+      .filter((read) =>
+        cases.some(({ write }) => write.readings.some((it) => it.read === read && isWrong(it))),
+      )
+      .map(({ name, at }) => `${name} (${at})`);
+  if (check === "duplicates")
+    return {
+      line: "# @allow duplicates",
+      above: placesOf(own, ({ showing }) => showing === "more"),
+    };
+  const losses = all.filter((it) => it.check !== "duplicates");
+  // A half-done write alone is a bug of its own, and no part of a loss that users may accept.
+  if (check !== (losses.some((it) => it.check === "durability") ? "durability" : undefined))
+    return undefined;
+  const missing = losses.flatMap(({ write }) =>
+    write.readings.filter(isMiss).map(({ read }) => read),
+  );
+  const keepsOldWrites = ({ controls }: ReadDescription): boolean =>
+    controls?.proven?.some(meets) ?? true;
+  const isOfCrashes = missing.every((read) => keepsOldWrites(read) && !isStalled(read));
+  if (!isOfCrashes || losses.some(({ ageMs }) => ageMs === undefined)) return undefined;
+  const line = allowLineFor(losses.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));
+  const isWhole = losses.every(({ write }) =>
+    write.readings.every(({ showing }) => showing === "absent"),
+  );
+  return { line, above: isWhole ? ["the write"] : placesOf(losses) };
+}

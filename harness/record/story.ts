@@ -1,0 +1,77 @@
+/** The story of one finding of a request file: a write or an invariant, with its HTTP exchanges. */
+import * as v from "valibot";
+
+/** One request and its reply as lines of bounded length, with secrets hidden. */
+export interface QuotedExchange {
+  readonly name: string;
+  /** Its file and line. */
+  readonly at: string;
+  /** The method, the URL and the body. */
+  readonly request: string;
+  /** The status and the body, or why there was no reply. */
+  readonly reply: string;
+}
+
+export interface StoryRead extends QuotedExchange {
+  /** What the reply shows, such as `absent` or `breaks @expect $.state == "done"`. */
+  readonly finding: string;
+  readonly isWhole: boolean;
+  /** The reply for a whole write, before any fault. */
+  readonly usualReply?: string;
+}
+
+export interface Story {
+  /** The check that failed. */
+  readonly check: string;
+  /** Such as `Write 1203 is half done`. */
+  readonly title: string;
+  /** The line of the request file that the finding is about. */
+  readonly at: string;
+  /** The write's requests and retries, in order. Empty for an invariant. */
+  readonly sent: readonly QuotedExchange[];
+  /** Its time against the fault, in a sentence. */
+  readonly timing?: string;
+  readonly reads: readonly StoryRead[];
+  readonly remedy: string;
+  /** The `@allow` line that would settle the finding, and the lines above which it belongs. */
+  readonly allow?: { readonly line: string; readonly above: readonly string[] };
+  /** How many other writes have this finding, and the first of them. */
+  readonly otherCount: number;
+  readonly others: readonly {
+    readonly id: string;
+    readonly state: string;
+    readonly timing: string;
+  }[];
+  /** What the services logged around the fault. */
+  readonly log: readonly {
+    readonly source: string;
+    readonly text: string;
+    readonly isAfter: boolean;
+  }[];
+}
+
+const text = v.string();
+const exchange = { name: text, at: text, request: text, reply: text };
+
+export const quotedExchangeSchema: v.GenericSchema<QuotedExchange> = v.object(exchange);
+
+export const storySchema: v.GenericSchema<Story> = v.object({
+  check: text,
+  title: text,
+  at: text,
+  sent: v.array(quotedExchangeSchema),
+  timing: v.exactOptional(text),
+  reads: v.array(
+    v.object({
+      ...exchange,
+      finding: text,
+      isWhole: v.boolean(),
+      usualReply: v.exactOptional(text),
+    }),
+  ),
+  remedy: text,
+  allow: v.exactOptional(v.object({ line: text, above: v.array(text) })),
+  otherCount: v.number(),
+  others: v.array(v.object({ id: text, state: text, timing: text })),
+  log: v.array(v.object({ source: text, text, isAfter: v.boolean() })),
+});

@@ -1,0 +1,89 @@
+/** Quotes the HTTP exchanges of a `.http` request file in a few lines, with their secrets hidden. */
+import type { QuotedExchange } from "../../../record/story.ts";
+import { HIDDEN } from "../../../support/secrets.ts";
+import { hideCredentials, isSecretName } from "../syntax/credentials.ts";
+import { hasErrors, isSuccess } from "../syntax/expectations.ts";
+import { mapLeaves, parseJson } from "../syntax/json.ts";
+import { nameOf } from "../syntax/roles.ts";
+import { type Part, render } from "../syntax/variables.ts";
+import type { Exchange } from "./application.ts";
+import type { Reader } from "./reader.ts";
+
+/** Characters of each quoted line. They fill five lines of a terminal. */
+const SHOWN_MAX = 400;
+/** A long reply is quoted from this many characters before the write's id. */
+const LEAD = 60;
+
+/** One line without secrets. It is not cut yet. */
+export function cleaned(text: string, reader: Reader): string {
+  return hideCredentials(reader.hideSecrets(text)).replace(/\s+/g, " ").trim();
+}
+
+export function clipped(line: string): string {
+  return line.length > SHOWN_MAX ? `${line.slice(0, SHOWN_MAX)}…` : line;
+}
+
+function isSecret(part: Part): boolean {
+  if (part.from === "write") return isSecretName(part.path);
+  return part.from === "environment" || part.from === "setup";
+}
+
+/**
+ * The request's line and body, and the reply's. Leaves out headers and the body of a setup, which
+ * may spell out a password.
+ */
+export function partsOf(
+  { request, id, values, reply, failure }: Exchange,
+  reader: Reader,
+): readonly [target: string, sent: string, status: string, received: string] {
+  const isSetup = reader.application.file.setup.includes(request);
+  const secrets = request.parts.filter(isSecret).map((part) => [part, HIDDEN] as const);
+  const masked = new Map([...values, ...secrets]);
+  const { status, headers, body = "", bytes } = reply ?? {};
+  const hidesValues = isSetup && (status ?? 0) < 400 && !hasErrors(body) && body !== "";
+  const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
+  const isFile = bytes !== undefined && isSuccess(status ?? 0);
+  const text = hidesValues ? mapLeaves(parseJson(body) ?? "", () => HIDDEN) : body;
+  const clean = (line: string): string => cleaned(line, reader);
+  return [
+    clean(`${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`),
+    clean(isSetup ? "" : render(request.body, id, masked)),
+    clean(`${status ?? failure?.error}${location}`),
+    // A crash may leave a file with its length, and only zeros in it.
+    isFile || /^\0+$/.test(text) ? describeBytes(bytes ?? Buffer.from(text)) : clean(text),
+  ];
+}
+
+function describeBytes(bytes: Buffer): string {
+  const isZeros = bytes.length > 0 && bytes.every((byte) => byte === 0);
+  return `[${bytes.length} bytes${isZeros ? " of zeros" : ""}]`;
+}
+
+/** @param id a long reply is quoted around it. Default: from its start */
+export function quote(exchange: Exchange, reader: Reader, id?: number): QuotedExchange {
+  const { request, reply } = exchange;
+  const [target, sent, status, received] = partsOf(exchange, reader);
+  // The value that a rule tests may be beyond the end of the quote.
+  const values = request.expectation.conditions.flatMap((condition) =>
+    reply && received.length > LEAD && !condition.holds(reply)
+      ? (condition.describe(reply) ?? [])
+      : [],
+  );
+  const found = values.map((value) => `(${cleaned(value, reader)})`);
+  const body = id === undefined || received.length <= LEAD * 2 ? received : around(received, id);
+  const line =
+    reply === null ? `no reply (${status})` : [status, ...found, body || "[empty]"].join(" ");
+  const name = nameOf(request.block);
+  return {
+    name,
+    at: request.at,
+    request: clipped(`${target} ${sent}`.trim()),
+    reply: clipped(line),
+  };
+}
+
+function around(text: string, id: number): string {
+  const index = text.indexOf(`${id}`);
+  if (index < 0) return `[without the id] ${text}`;
+  return index <= LEAD ? text : `…${text.slice(index - LEAD / 2)}`;
+}

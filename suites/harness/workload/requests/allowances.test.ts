@@ -1,0 +1,123 @@
+/** `# @allow` accepts what it states, and nothing else. The application has two tables (ledger.ts). */
+import t from "tap";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
+import { proved } from "./shop.ts";
+
+t.setTimeout(300_000);
+const LOSS = "# @allow loss 30s";
+const above = (name: string, line: string): string =>
+  ledgerFile(BY_ID).replace(`# @name ${name}\n`, `$&${line}\n`);
+
+interface Crash {
+  /** What remains of a write that is a minute old at the crash, and of one that is young. */
+  readonly old?: Outcome[0];
+  readonly young?: Outcome[0];
+  readonly interrupted?: Outcome[0];
+  readonly waitMs?: number;
+}
+
+async function crashed(file: string, crash: Crash) {
+  const { old = TABLES, young = TABLES, interrupted = [], waitMs = 60_000 } = crash;
+  const shop = Object.assign(new Ledger(), { isIdempotent: false });
+  const load = await proved(t, shop, file, { skipsPauses: true });
+  shop.next.push([old, [201]], [young, [201]], [interrupted, null], [[], null]);
+  await load.write(1);
+  load.skip(waitMs);
+  await load.write(2);
+  load.fault();
+  await load.write(2);
+  load.skip(100_000);
+  load.fault();
+  shop.next.push([[], null]);
+  await load.write(2);
+  return load.judge();
+}
+
+await t.test("above the write, a young write may be wholly absent", async (t) => {
+  const file = above("write", LOSS);
+  const durability =
+    /^pass: @allow accepts 1 lost write; 2 writes older than 30s at a fault were held/;
+  t.match(await crashed(file, { young: [] }), {
+    lost: 1,
+    code: "allowed",
+    durability,
+    stories: { length: 0 },
+  });
+  t.match(await crashed(file, { young: ["orders"] }), { durability: /^fail/ }, "in part");
+  t.match(await crashed(file, { interrupted: ["orders"] }), { atomicity: /^fail/ }, "half done");
+  const older = await crashed(file, { old: [], young: [] });
+  t.match(older, {
+    lost: 2,
+    durability: /^fail: .*: 1 lost, .*besides, @allow accepts 1 lost write$/,
+  });
+  t.match(older.stories, [{ timing: /^It was acknowledged 60\.\d s before fault 1/ }]);
+});
+
+await t.test("above a read, only that read may miss a young write", async (t) => {
+  const file = above("read-ledger", LOSS);
+  t.match(await crashed(file, { young: ["orders"], interrupted: ["orders"] }), {
+    durability: /^pass: @allow accepts 1 lost write/,
+    atomicity: /^pass: @allow accepts 1 half-done write/,
+  });
+  t.match(await crashed(file, { young: [] }), { durability: /^fail/ });
+  t.match(await crashed(file, { interrupted: ["ledger"] }), { atomicity: /^fail/ });
+  t.match(await crashed(file, { old: ["orders"] }), { durability: /^fail/ });
+});
+
+await t.test("without a write that is old enough, nothing was held to the promise", async (t) => {
+  const file = above("write", "# @allow loss 5m");
+  t.match(await crashed(file, { young: [] }), { durability: /^unknown: .*none was held/ });
+});
+
+await t.test("a loss's age runs to the first fault after the write", async (t) => {
+  const { oldestMs } = await crashed(ledgerFile(BY_ID), { young: [] });
+  t.ok(
+    oldestMs !== null && oldestMs < 30_000,
+    `${oldestMs} ms, although a later fault came after 100 s`,
+  );
+});
+
+await t.test("@allow duplicates accepts copies where it stands", async (t) => {
+  const twice = { young: [...TABLES, "ledger"] } as const;
+  for (const name of ["write", "read-ledger"]) {
+    const duplicates = /^pass: @allow accepts 1 doubled write; the other/;
+    t.match(await crashed(above(name, "# @allow duplicates"), twice), { duplicates });
+  }
+  t.match(await crashed(above("read", "# @allow duplicates"), twice), { duplicates: /^fail/ });
+  const lost = await crashed(above("write", "# @allow duplicates"), { young: [] });
+  t.match(lost, { durability: /^fail/ });
+});
+
+await t.test("a failure prints the line that settles it", async (t) => {
+  const cases: readonly [Crash, string, string][] = [
+    [{ young: [] }, "write", "# @allow loss 40s"],
+    [{ old: [] }, "write", "# @allow loss 70s"],
+    [{ young: ["orders"], interrupted: ["orders"] }, "read-ledger", "# @allow loss 40s"],
+    [{ young: [...TABLES, "ledger"] }, "read-ledger", "# @allow duplicates"],
+  ];
+  for (const [crash, name, line] of cases) {
+    const [story] = (await crashed(ledgerFile(BY_ID), crash)).stories;
+    t.match(story?.allow, { line, above: [new RegExp(`^(the )?${name}\\b`)] });
+    const { durability, atomicity, duplicates } = await crashed(above(name, line), crash);
+    t.notMatch([durability, atomicity, duplicates].join("\n"), /^(fail|unknown)/m);
+  }
+  const halfDone = await crashed(ledgerFile(BY_ID), { interrupted: ["orders"] });
+  t.equal(halfDone.stories[0]?.allow, undefined, "but none for a write that is only half done");
+});
+
+await t.test("an @allow that cannot be honoured is refused with its line", async (t) => {
+  for (const [text, message] of [
+    [above("write", "# @allow loss"), /a\.http:2: .*needs a time/],
+    [above("write", "# @allow loss 30"), /a\.http:2: .*with its unit/],
+    [above("read", "# @allow loss 1h"), /a\.http:8: .*up to 10 minutes/],
+    [above("read", "# @allow lost 30s"), /a\.http:8: cannot allow "lost 30s"/],
+    [above("read", `${LOSS}\n${LOSS}`), /a\.http:9: a loss is already allowed/],
+    [`${LOSS}\nPOST http://a/{{id}}`, /a\.http:1: @allow applies only/],
+    [
+      `### setup\n${LOSS}\nPOST http://a/\n###\n${ledgerFile(BY_ID)}`,
+      /a\.http:2: @allow applies only/,
+    ],
+  ] as const)
+    t.throws(() => parseRequestFile(text, "/a.http", {}), { code: "BAD_SCENARIO", message });
+});
