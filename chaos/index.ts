@@ -32,7 +32,14 @@ export type { DrFigures, Promotion } from "../harness/record/dr.ts";
 export type { Concern, Excuse } from "../harness/record/excuse.ts";
 export type { Loss } from "../harness/record/loss.ts";
 export type { OwnCalls } from "../harness/record/own-calls.ts";
-export type { ReadAllowances, ReadAnswer, ReadControls, ReadDescription, ReadProof, RequestDetails } from "../harness/record/request-details.ts";
+export type {
+  ReadAllowances,
+  ReadAnswer,
+  ReadControls,
+  ReadDescription,
+  ReadProof,
+  RequestDetails,
+} from "../harness/record/request-details.ts";
 export type { QuotedExchange, Story, StoryRead } from "../harness/record/story.ts";
 export type {
   Call as ServiceCall,
