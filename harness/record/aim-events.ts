@@ -6,7 +6,7 @@ export interface AimEvents {
   /** The host begins to count the guest's flushes. */
   "flush-watch": None;
   /** While the harness watches: a flush is durable. `marked` counts those with the write's id. */
-  "guest-flush": { number: number; marked: number };
+  "guest-flush": { number: number; marked: number; further: number };
   /** The guest's disk stands still. `blocks` are those of the last flush that is durable. */
   "flush-held": { blocks: readonly number[]; wallMs: number };
   "flush-hold-expired": None;

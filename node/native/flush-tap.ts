@@ -26,7 +26,7 @@ class FlushCounter {
   /** By block. A log's last block is rewritten with its old content, which marks no flush. */
   readonly #markers = new Map<number, number>();
   readonly #blocks = new Set<number>();
-  #place: FlushPlace = { number: 0, marked: 0 };
+  #place: FlushPlace = { number: 0, marked: 0, further: 0 };
   #isMarked = false;
   #isCommitOpen = false;
 
@@ -37,8 +37,9 @@ class FlushCounter {
   /** The place of a flush that came now. Null without new data. */
   get next(): FlushPlace | null {
     if (this.#blocks.size === 0) return null;
-    const { number, marked } = this.#place;
-    return { number: number + 1, marked: this.#isMarked ? marked + 1 : marked };
+    const { number, marked, further } = this.#place;
+    if (this.#isMarked) return { number: number + 1, marked: marked + 1, further: 0 };
+    return { number: number + 1, marked, further: further + 1 };
   }
 
   takeWrite(offset: number, bytes: Uint8Array): void {
@@ -74,8 +75,9 @@ class FlushCounter {
   }
 }
 
-function isNamedBy(hold: FlushHold, { number, marked }: FlushPlace): boolean {
-  return (hold.number ?? number) === number && (hold.marked ?? marked) === marked;
+function isNamedBy(hold: FlushHold, place: FlushPlace): boolean {
+  const fields = ["number", "marked", "further"] as const;
+  return fields.every((field) => hold[field] === undefined || hold[field] === place[field]);
 }
 
 export class FlushTap implements NbdDevice {

@@ -5,12 +5,15 @@ export interface FlushPlace {
   readonly number: number;
   /** How many flushes up to this one have stored a further copy of the watch's marker. */
   readonly marked: number;
+  /** How many have followed the last of those. 0 for a marked flush. */
+  readonly further: number;
 }
 
 /** Names the first flush whose place has these fields. */
 export interface FlushHold {
   readonly number?: number | undefined;
   readonly marked?: number | undefined;
+  readonly further?: number | undefined;
   /** Holds the request of that flush, which then stores nothing. Otherwise holds its reply. */
   readonly isBefore: boolean;
 }

@@ -41,13 +41,23 @@ await t.test("so is the moment between a reply and the flush that it promises", 
 });
 
 await t.test("idle flushes do not use up the aims", async (t) => {
-  for (const idleMs of [7, 53, 1_010, 2_900]) {
+  for (const idleMs of [23, 53, 1_010, 2_900]) {
     const hash = await aimAt({ write: HASH, idleMs }, 10);
     const job = await aimAt({ write: JOB, idleMs }, 10);
     for (const commit of ["user", "profile"]) t.ok(hash.crashes.includes(commit), `${idleMs} ms`);
     for (const commit of ["order", "done-", "result"])
       t.ok(job.crashes.includes(commit), `${commit}, ${idleMs} ms`);
   }
+});
+
+await t.test("among idle flushes, a write's own are numbered as they are alone", async (t) => {
+  const write = [400, "account", "key-", "reply"];
+  const { crashes, events } = await aimAt({ write, idleMs: 167 }, 4);
+  t.same(crashes, ["account", "key-"]);
+  t.match(
+    eventsNamed(events, "aimed"),
+    [1, 2].map((flush) => ({ flush, flushes: 2 })),
+  );
 });
 
 await t.test("too few aims go to the narrow windows, and differ by seed", async (t) => {

@@ -14,7 +14,7 @@ import { forkRandom } from "../../../../harness/workload/random/forked-random.ts
 import type { FlushWatch } from "../../../../node/core/machine/flush-watch.ts";
 import { isFaultStep, type PlanStep } from "../../../plan/steps.ts";
 import { awaitInstant, deadlineOf, type SeriesRun } from "../series.ts";
-import { type CrashPoint, choosePoint, crashPointsOf, markedIn } from "./points.ts";
+import { type CrashPoint, choosePoint, crashPointsOf, isMarked } from "./points.ts";
 import { hostToAimAt } from "./target.ts";
 import { followFlushes, type Watch } from "./watch.ts";
 
@@ -50,7 +50,7 @@ export class Aimer {
   /** The indexes of the points that were hit. */
   readonly #hit = new Set<number>();
   #rehearsal: Rehearsal | null = null;
-  #hasIdleFlushes = false;
+  #idleGapUs: Micros | null = null;
   #crowdAims = 0;
   #attempt: Attempt | null = null;
 
@@ -141,9 +141,10 @@ export class Aimer {
     const pausedAt = this.#loneStatus()?.pausedAt;
     if (pausedAt === undefined) return false;
     attempt.pausedAt = pausedAt;
-    if (this.#hasIdleFlushes || this.#rehearsal?.hasBackgroundWork === false) return true;
+    if (this.#idleGapUs !== null || this.#rehearsal?.hasBackgroundWork === false) return true;
     const isQuiet = await this.#awaitSilence(watch, { from: pausedAt });
-    if (this.#rehearsal === null) this.#hasIdleFlushes = !isQuiet;
+    if (!isQuiet && this.#rehearsal === null)
+      this.#idleGapUs = QUIET_WITHIN_US / watch.seen().flushes.length;
     return true;
   }
 
@@ -170,12 +171,12 @@ export class Aimer {
       attempt.pauseEndsAt = sentAt;
       return "failed";
     }
-    const hasIdleFlushes = this.#hasIdleFlushes;
-    await this.#awaitSilence(watch, { from: repliedAt, onlyMarked: hasIdleFlushes });
+    const idleGapUs = this.#idleGapUs;
+    await this.#awaitSilence(watch, { from: repliedAt, onlyMarked: idleGapUs !== null });
     if (isHeld()) return "held";
     const { flushes } = watch.seen();
     this.#rehearsal = {
-      points: crashPointsOf({ flushes, repliedAt, until: rig.now(), hasIdleFlushes }),
+      points: crashPointsOf({ flushes, repliedAt, until: rig.now(), idleGapUs }),
       hasBackgroundWork: flushes.some(({ at }) => at > repliedAt),
       tookUs: repliedAt - sentAt,
     };
@@ -214,7 +215,7 @@ export class Aimer {
     const { rig, injections } = this.#run;
     const isOver = (): boolean => {
       const { flushes, held } = watch.seen();
-      const last = (onlyMarked ? markedIn(flushes) : flushes).at(-1);
+      const last = onlyMarked ? flushes.findLast(isMarked) : flushes.at(-1);
       return held !== undefined || rig.now() >= Math.max(from, last?.at ?? from) + QUIET_US;
     };
     return injections.waitFor(isOver, from + QUIET_WITHIN_US);

@@ -15,8 +15,8 @@ export interface WatchedWrite {
   readonly repliedAt: Micros;
   /** The end of the watch. */
   readonly until: Micros;
-  /** The guest also flushes without a write. */
-  readonly hasIdleFlushes: boolean;
+  /** The mean time between the flushes that come without a write. Null for a quiet guest. */
+  readonly idleGapUs: Micros | null;
 }
 
 export interface CrashPoint {
@@ -29,50 +29,73 @@ export interface CrashPoint {
   readonly windowUs: Micros;
 }
 
-/** The flushes that stored the write's id. */
-export function markedIn(flushes: readonly SeenFlush[]): readonly SeenFlush[] {
-  return flushes.filter(({ marked }, index) => marked > (flushes[index - 1]?.marked ?? 0));
+/** An idle flush falls this close to a given one in about a tenth of all cases. */
+const CLOSE_SHARE = 0.1;
+
+/** It stored the write's id. */
+export function isMarked({ further }: FlushPlace): boolean {
+  return further === 0;
 }
 
 /** In the order of time. */
 export function crashPointsOf(write: WatchedWrite): readonly CrashPoint[] {
   const { flushes, repliedAt, until } = write;
-  const marked = new Set(markedIn(flushes));
-  const firstLate = flushes.find(({ at }) => at > repliedAt);
+  const own = ownFlushesOf(write);
   const points: CrashPoint[] = [];
   let count = 0;
   for (const [index, flush] of flushes.entries()) {
-    // A reply that precedes a flush promises data which the disk may not have yet.
-    if (flush === firstLate && !write.hasIdleFlushes) {
-      const hold = { number: flush.number, marked: flush.marked, isBefore: true };
-      points.push({ hold, flush: count, followsReply: true, windowUs: flush.at - repliedAt });
-    }
+    if (!own.has(flush)) continue;
     const next = flushes[index + 1];
-    const hold = holdAfter(flush, next, write, marked);
-    if (hold === null) continue;
+    const followsReply = flush.at > repliedAt;
+    const isFirstLate = followsReply && points.every((point) => !point.followsReply);
+    const before = holdOf(flush, write);
+    // A reply that precedes a flush promises data which the disk may not have yet.
+    if (isFirstLate && before !== null) {
+      const hold = { ...before, isBefore: true };
+      points.push({ hold, flush: count, followsReply, windowUs: flush.at - repliedAt });
+    }
     count += 1;
-    const followsReply = (hold.isBefore ? (next ?? flush) : flush).at > repliedAt;
-    const endsAt = Math.min(next?.at ?? until, flush.at > repliedAt ? until : repliedAt);
-    points.push({ hold, flush: count, followsReply, windowUs: endsAt - flush.at });
+    const hold = holdAfter(flush, next, write);
+    const endsAt = Math.min(next?.at ?? until, followsReply ? until : repliedAt);
+    if (hold !== null)
+      points.push({ hold, flush: count, followsReply, windowUs: endsAt - flush.at });
   }
   return points;
 }
 
-/** Null for a flush that is taken for an idle one. */
+/** Among idle flushes, the write's are the marked ones, and those that follow or precede closely. */
+function ownFlushesOf({ flushes, idleGapUs, repliedAt }: WatchedWrite): ReadonlySet<SeenFlush> {
+  if (idleGapUs === null) return new Set(flushes);
+  const own = new Set(flushes.filter(isMarked));
+  // The id is not stored as text, so any flush may be the write's.
+  if (own.size === 0) return new Set(flushes.filter(({ at }) => at <= repliedAt));
+  for (const ordered of [flushes, flushes.toReversed()]) {
+    for (const [index, flush] of ordered.entries()) {
+      const neighbour = ordered[index - 1];
+      if (neighbour === undefined || !own.has(neighbour)) continue;
+      if (Math.abs(flush.at - neighbour.at) < CLOSE_SHARE * idleGapUs) own.add(flush);
+    }
+  }
+  return own;
+}
+
+/** Names a flush so that a later write has the same one, or none. Null if idle flushes prevent it. */
+function holdOf(flush: SeenFlush, { flushes, idleGapUs }: WatchedWrite): FlushHold | null {
+  const { number, marked, further } = flush;
+  if (idleGapUs === null || !flushes.some(isMarked)) return { number, marked, isBefore: false };
+  const anchor = flushes.find((one) => isMarked(one) && one.marked === marked);
+  const isNear = anchor !== undefined && flush.at - anchor.at <= further * CLOSE_SHARE * idleGapUs;
+  return isNear ? { marked, further, isBefore: false } : null;
+}
+
+/** Holding the next flush's request leaves the disk in the same state. */
 function holdAfter(
   flush: SeenFlush,
   next: SeenFlush | undefined,
-  { hasIdleFlushes, repliedAt }: WatchedWrite,
-  marked: ReadonlySet<SeenFlush>,
+  write: WatchedWrite,
 ): FlushHold | null {
-  // A write that takes another course is not held, so the flush is the same one or none.
-  if (!hasIdleFlushes) return { number: flush.number, marked: flush.marked, isBefore: false };
-  // Among idle flushes, only a marked one is sure to be the write's. The one before it may be too.
-  if (marked.has(flush)) return { marked: flush.marked, isBefore: false };
-  if (next !== undefined && marked.has(next)) return { marked: next.marked, isBefore: true };
-  // The id is not stored as text, so any flush may be the write's.
-  const isCandidate = marked.size === 0 && flush.at <= repliedAt;
-  return isCandidate ? { number: flush.number, isBefore: false } : null;
+  const ofNext = next && holdOf(next, write);
+  return holdOf(flush, write) ?? (ofNext ? { ...ofNext, isBefore: true } : null);
 }
 
 const DRAWS = 2 ** 30;

@@ -69,7 +69,12 @@ const vm = orAbsent(name);
 const flushWatch = shape<FlushWatch>({
   marker: orAbsent(text),
   hold: orAbsent(
-    shape<FlushHold>({ number: orAbsent(count), marked: orAbsent(count), isBefore: flag }),
+    shape<FlushHold>({
+      number: orAbsent(count),
+      marked: orAbsent(count),
+      further: orAbsent(count),
+      isBefore: flag,
+    }),
   ),
 });
 

@@ -43,10 +43,10 @@ await t.test("the named flush is durable, and nothing passes until its release",
   tap.watch({ hold: { number: 2, isBefore: false } });
   commit(1);
   tap.flush(() => undefined);
-  t.equal(taken(), "flush-watch, write 1, flush, guest-flush 1 0, reply 1, flush");
+  t.equal(taken(), "flush-watch, write 1, flush, guest-flush 1 0 1, reply 1, flush");
   commit(2);
   commit(3);
-  t.equal(taken(), "write 2, flush, guest-flush 2 0, flush-held 2");
+  t.equal(taken(), "write 2, flush, guest-flush 2 0 2, flush-held 2");
   tap.watch(null);
   t.equal(taken(), "reply 2, write 3, flush, reply 3");
 });
@@ -66,7 +66,7 @@ await t.test("the two flushes of a journal commit count as one", async (t) => {
   tap.watch({ hold: { number: 1, isBefore: false } });
   commit(50, journal(1));
   commit(51, journal(2));
-  t.match(taken(), /reply 50, write 51, flush, guest-flush 1 0, flush-held 50,51$/);
+  t.match(taken(), /reply 50, write 51, flush, guest-flush 1 0 1, flush-held 50,51$/);
   tap.close();
 });
 
@@ -74,7 +74,7 @@ await t.test("only a further copy of the marker marks a flush", async (t) => {
   const { tap, commit, taken } = tapped();
   tap.watch({ marker: "id7" });
   for (const log of ["tick", "tick id7", "tick id7 tick", "tick id7 tick id7"]) commit(1, log);
-  t.same(taken().match(/(?<=guest-flush )\d \d/g), ["1 0", "2 1", "3 1", "4 2"]);
+  t.same(taken().match(/(?<=guest-flush )\d \d \d/g), ["1 0 1", "2 1 0", "3 1 1", "4 2 0"]);
 });
 
 await t.test("a release never answers a flush that is not durable yet", async (t) => {
