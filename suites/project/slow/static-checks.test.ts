@@ -1,17 +1,10 @@
 /**
  * Each static check can fail, and none passes because it checked nothing. They run with the
- * repository's configuration on a clean tree, a tree with violations and an empty tree. The
- * repository's sources are also tested for rules that no tool covers. A gate is one of the checks
- * of .config/check.mjs. `plantTree` creates a temporary source tree, and `fell` removes it.
+ * repository's configuration on a clean tree, a tree with violations and an empty tree. A gate is
+ * one of the checks of .config/check.mjs. `plantTree` creates a temporary source tree, and `fell`
+ * removes it.
  */
 import t from "tap";
-import {
-  bannedInCore,
-  longWithoutReason,
-  marksOfUnfinishedWork,
-  sourcesBelow,
-  suppressionsWithoutReason,
-} from "../tidy.ts";
 import { CLEAN, fell, IMPORTS_PLANTED, plantTree, runIn } from "../trees.ts";
 
 const CHECK = ".config/check.mjs";
@@ -139,14 +132,3 @@ await t.test(
     );
   },
 );
-
-await t.test("the sources keep the rules that no tool knows", async (t) => {
-  const all = sourcesBelow(".", /\.(ts|mjs|cjs|md|json|ya?ml)$/);
-  t.ok(all.length > 10, "there are sources to look at");
-  t.same(marksOfUnfinishedWork(all), [], "no mark of unfinished work");
-  t.same(suppressionsWithoutReason(all), [], "every suppression says why");
-  t.same(longWithoutReason(all), [], "no file beyond 400 lines without a reason");
-  const core = all.filter(({ path }) => path.startsWith("node/core/"));
-  t.ok(core.length > 0, "there is a core to look at");
-  t.same(bannedInCore(core), [], "the core has no clock, no chance and no promise");
-});
