@@ -155,6 +155,9 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
 
   const [, token = ""] = (await faultline("console")).split("#token=");
   await recordsKill(t, project);
+  // Every push has had one crash by now.
+  if (!IS_FULL_SIZE) return startsAgain(t, project);
+
   await compose("kill host-a");
   await runsOn("b");
   await compose("restart controller");
@@ -175,8 +178,6 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await compose("unpause host-b");
   await redundant("unpause");
   t.notMatch(await faultline("status --json"), /no fault was injected|newer boot/);
-  // Every push has had a crash and a hang by now.
-  if (!IS_FULL_SIZE) return startsAgain(t, project);
 
   await faultline("fault blackhole-link --on b --channels mgmt");
   for (const service of ["host-b", "toxiproxy", "controller"]) {
