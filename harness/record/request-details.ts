@@ -16,6 +16,10 @@ export interface ReadAnswer {
   readonly count: number;
   /** Why the reply is no success, with the start of its body. */
   readonly error?: string;
+  /** The values that broke its rules, cut to their start. */
+  readonly found?: readonly string[];
+  /** A success without a body, or with only zeros. */
+  readonly isEmpty?: true;
   /** The body has a top-level `errors`. */
   readonly hasErrors?: true;
   /** A failure with the same words as that for a write which the application does not have. */
@@ -32,7 +36,7 @@ export interface ReadProof {
   readonly whole: readonly ReadAnswer[];
   /** Their counts never stopped changing. */
   readonly isUnsteady?: true;
-  /** For an id that was never written. Absent if the read needs a key from a write's reply. */
+  /** For an id or a key that was never written. */
   readonly unwritten?: ReadAnswer;
   /** For a write of several requests, without its last one. */
   readonly cut?: ReadAnswer;
@@ -55,7 +59,8 @@ export interface ReadControls {
   readonly atRest?: ReadAnswer;
   /** Its exchange, if it breaks an invariant. */
   readonly exchange?: QuotedExchange;
-  /** For the proof's cut write. */
+  /** As in the proof. */
+  readonly unwritten?: ReadAnswer;
   readonly cut?: ReadAnswer;
   /** For the last new write. Absent if the application acknowledged none. */
   readonly newWrite?: ReadAnswer;
@@ -137,6 +142,8 @@ const answer = v.object({
   holds: v.array(v.boolean()),
   count,
   error: text,
+  found: v.exactOptional(v.array(v.string())),
+  isEmpty: flag,
   hasErrors: flag,
   isLikeAbsent: flag,
   isReused: flag,
@@ -148,6 +155,7 @@ const oneAnswer = v.exactOptional(answer);
 const controls = v.object({
   atRest: oneAnswer,
   exchange: v.exactOptional(quotedExchangeSchema),
+  unwritten: oneAnswer,
   cut: oneAnswer,
   newWrite: oneAnswer,
   afterLogin: oneAnswer,

@@ -6,7 +6,7 @@ import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult } from "../../record/types.ts";
 import { type Fate, isUnanswered, type Reading } from "../requests/readings.ts";
-import { isEarly, unmetBy, wholeRangeOf } from "../requests/showing.ts";
+import { isCancelled, isEarly, unmetBy, wholeRangeOf } from "../requests/showing.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
 import type { TracedWrite } from "./fates.ts";
@@ -64,7 +64,11 @@ export function checkAtomicity(
   const absent = withFate("absent").length;
   const cut = withFate("cut").length;
   const whole = withFate("whole").length + withFate("doubled").length;
-  const fates = `${grouped(whole)} whole, ${grouped(absent)} absent${cut > 0 ? `, ${grouped(cut)} cut between two requests` : ""}`;
+  const cancelled = withFate("absent").filter(({ readings }) =>
+    readings.some(({ answer }) => answer && isCancelled(answer)),
+  ).length;
+  const ofThem = cancelled > 0 ? ` (${grouped(cancelled)} cancelled by the application)` : "";
+  const fates = `${grouped(whole)} whole, ${grouped(absent)} absent${ofThem}${cut > 0 ? `, ${grouped(cut)} cut between two requests` : ""}`;
   return { name, verdict: "pass", why: `${total}, none half done in ${names}: ${fates}` };
 }
 

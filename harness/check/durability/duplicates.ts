@@ -24,7 +24,7 @@ export function checkDuplicates(
     readings.some(({ copies }) => copies !== undefined),
   );
   if (judged.length === 0)
-    return hasListing
+    return hasListing && !writes.some(({ shownBy }) => shownBy.length > 0)
       ? { name, verdict: "unknown", why: "no write was listed" }
       : notJudged(name, reasonOf(writes, used));
   const kind = judged.every(({ isRetried }) => isRetried) ? "retried write" : "write";

@@ -4,7 +4,7 @@
  * writes, and may have a size limit.
  */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import { meets, showingOf, showsWrite } from "./showing.ts";
+import { showingOf, showsWrite } from "./showing.ts";
 
 const ADVICE = "ask for a larger page, or read by id";
 
@@ -50,13 +50,15 @@ function sizeLimitOf(read: ReadDescription): string | undefined {
   return `the listing ends at ${size.rows} rows: it has a size limit, or new writes no longer appear (${onCopy.error}). Read by id to decide`;
 }
 
-/** Why the read may call a write whole that is not: a deletion looks like a read that finds nothing. */
+/**
+ * Why the read may call a write whole that is not. A reply without the id proves something only
+ * while that for an absent write differs. A login page would pass, and so would any 404 for a deletion.
+ */
 export function credulityOf(read: ReadDescription): string | undefined {
-  const { proof, controls } = read;
+  const { proof, controls: { unwritten, cut } = {} } = read;
   const [whole] = proof?.whole ?? [];
-  if (proof === undefined || whole === undefined || controls?.cut === undefined) return undefined;
-  if (showsWrite(whole, { ...read, proof: { ...proof, cut: controls.cut } })) return undefined;
-  return meets(controls.cut)
-    ? "the read now replies the same for a write whose last request was never sent"
-    : undefined;
+  if (proof === undefined || whole === undefined) return undefined;
+  const now = { ...proof, ...(unwritten && { unwritten }), ...(cut && { cut }) };
+  if (showsWrite(whole, { ...read, proof: now })) return undefined;
+  return "the read now replies the same for a write that was never made";
 }

@@ -122,7 +122,8 @@ function hasDestroyed(answer: ReadAnswer, read: ReadDescription, sending: Sendin
 /** A count is no fault's doing if some new writes get it too, or if all writes have shrunk to it. */
 function variationOf(answer: ReadAnswer, read: ReadDescription): string | undefined {
   const { undisturbed = [], proven = [] } = read.controls ?? {};
-  const isAlike = (other: ReadAnswer): boolean => meets(other) && other.count === answer.count;
+  const isAlike = (other: ReadAnswer): boolean =>
+    meets(other) && other.count === answer.count && other.isEmpty === answer.isEmpty;
   if (!meets(answer) || !undisturbed.some(isAlike)) return undefined;
   const isMixed = undisturbed.some((other) => showingOf(other, read, true) === "whole");
   const hasShrunk = answer.count < wholeRangeOf(read).least && proven.every(isAlike);

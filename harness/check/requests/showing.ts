@@ -14,6 +14,10 @@ export const USUAL_STATUS = "2xx";
 /** These say that there is no such write. */
 const NOT_FOUND: readonly unknown[] = [404, 410];
 
+/** The states with which applications say that a request has ended without effect. */
+const CANCELLED =
+  /^(cancell?ed|aborted|rolled[ _-]?back|reverted|reversed|refunded|void(ed)?|rejected|declined|abandoned|discarded|expired|failed)$/i;
+
 export interface Range {
   readonly least: number;
   readonly most: number;
@@ -42,6 +46,11 @@ export function isFailure({ status, hasErrors }: ReadAnswer): boolean {
   return status === null || status >= 500 || (hasErrors === true && status < 300);
 }
 
+/** The value that breaks an `@expect` says that the write was undone, and not that it is stuck. */
+export function isCancelled({ found = [] }: ReadAnswer): boolean {
+  return found.some((value) => CANCELLED.test(value));
+}
+
 /** An error page may repeat the request, so only a 2xx has a count that means anything. */
 function isCounted({ status }: ReadAnswer): boolean {
   return status !== null && status < 300;
@@ -52,14 +61,14 @@ function echoOf({ proof }: ReadDescription): number {
   return proof?.unwritten !== undefined && meets(proof.unwritten) ? proof.unwritten.count : 0;
 }
 
-/** Whether the reply differs from that for an absent write, by the id or by an `@expect`. */
+/** Whether the reply differs from that for an absent write, by the id, the status or an `@expect`. */
 export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
   if (!meets(answer)) return false;
   if (isCounted(answer) && answer.count > echoOf(read)) return true;
-  if (!hasOwnRule(read) || read.by === "listing") return false;
+  if (read.by === "listing" || (answer.isEmpty && !hasOwnRule(read))) return false;
   const { unwritten, cut } = read.proof ?? {};
   if (cut !== undefined && !meets(cut)) return true;
-  return unwritten === undefined ? isCounted(answer) : !meets(unwritten);
+  return unwritten === undefined ? hasOwnRule(read) && isCounted(answer) : !meets(unwritten);
 }
 
 export function rangeOf(answers: readonly ReadAnswer[] = []): Range | undefined {
@@ -99,7 +108,7 @@ function isLikeAbsent(answer: ReadAnswer, { proof, controls }: ReadDescription):
     (absent) =>
       absent?.status === answer.status &&
       absent.count === answer.count &&
-      absent.holds.join() === answer.holds.join(),
+      [absent.holds, absent.found].join() === [answer.holds, answer.found].join(),
   );
 }
 
@@ -115,6 +124,7 @@ export function showingOf(
   const { least, most } = wholeRangeOf(read);
   const { count } = answer;
   if (meets(answer)) {
+    if (answer.isEmpty && least === 0 && !read.proof?.whole.some((it) => it.isEmpty)) return "part";
     if (!isCounted(answer) || (count >= least && count <= most)) return "whole";
     if (count > most) return "more";
     return count <= echoOf(read) || isLikeAbsent(answer, read) ? "absent" : "part";
@@ -123,5 +133,6 @@ export function showingOf(
   if (read.by === "listing") return "error";
   if (isLikeAbsent(answer, read)) return isCounted(answer) || !isAcknowledged ? "absent" : "error";
   if (!isCounted(answer) || answer.hasErrors) return "error";
+  if (!isAcknowledged && isCancelled(answer)) return "absent";
   return least > 0 && count > most ? "more" : "part";
 }

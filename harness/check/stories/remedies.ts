@@ -32,7 +32,7 @@ export function remedyFor({ check, write }: Case, files: FilesFinding | undefine
   );
   if (check === "atomicity")
     return breaksRule
-      ? "Finish or undo interrupted writes when the application starts. If it cancels them on purpose, let the @expect accept that state."
+      ? "Finish or undo interrupted writes when the application starts. If this state means that it was undone, let the @expect accept it."
       : "Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start.";
   if (breaksRule || readings.some(isThere))
     return "The write is stored, but its follow-up work is not. Commit that work, or a job for it, with the write, and take up unfinished jobs at the start.";

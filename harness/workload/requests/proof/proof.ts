@@ -124,14 +124,8 @@ async function sendCutWrite(reader: Reader): Promise<Write | undefined> {
 }
 
 async function learnUnwritten(inquiry: Inquiry, write: Write): Promise<void> {
-  const id = nextId();
-  const values = [...write.picked].map(
-    ([part, value]) => [part, value.replaceAll(`${write.id}`, `${id}`)] as const,
-  );
-  const unwritten = { id, picked: new Map(values) };
-  // Without the id in its address, the read would find the write that was made.
-  if (inquiry.addressOf(unwritten) === inquiry.addressOf(write)) return;
-  const answer = await learnAbsence(inquiry, unwritten);
+  if (inquiry.read.by === "listing") return;
+  const answer = await learnAbsence(inquiry, inquiry.unwrittenLike(write));
   if (answer !== undefined) note(inquiry, { unwritten: answer });
 }
 
@@ -217,7 +211,7 @@ function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessErr
   const rule =
     rules.length > 0
       ? `The reply must meet ${rules.join(" and ")}, which that for an absent write must not.`
-      : "The read must reply with a 2xx whose body holds the id, or have an @expect that says how a whole write looks. A listing must fit one page.";
+      : "The read must reply with a 2xx that differs from its reply for an absent write: by the id, or by an @expect. A listing must fit one page.";
   const hint = `${rule} For a slow worker, raise --workload-option drainMs.`;
   return refusal(reader, why, asked, hint);
 }

@@ -7,7 +7,7 @@ import { rangeOf } from "../../../check/requests/showing.ts";
 import type { HarnessError } from "../../../support/errors.ts";
 import type { Write } from "../sending/application.ts";
 import { idsIn, nextId } from "../sending/ids.ts";
-import { askAll, awaitShown, distinct, type Inquiry, type Wait } from "../sending/inquiry.ts";
+import { awaitShown, distinct, type Inquiry, type Wait } from "../sending/inquiry.ts";
 import { IN_FLIGHT, inParallel, type Reader, writeSome } from "../sending/reader.ts";
 import { refusal } from "./transcript.ts";
 
@@ -39,7 +39,7 @@ export async function learnWhole(wait: Wait, first: Write): Promise<void> {
   if (newest > 0) {
     const own = { reader, inquiries: used };
     await awaitShown(own, await writeSome(reader, newest));
-    await askAll(used, () => sample);
+    await Promise.all(used.map((inquiry) => inquiry.askForLeast(sample)));
   }
   application.lessons.newest = newest;
   application.provenWrites = sample.slice(0, SAMPLE.least);
@@ -100,7 +100,7 @@ async function awaitSteady(wait: Wait, sample: readonly Write[]): Promise<readon
   for (let round = 1; ; round += 1) {
     const before = inquiries.map(countsIn);
     await reader.pause(Math.min(QUIET_MS, reader.lagMs));
-    await askAll(inquiries, () => sample);
+    await Promise.all(inquiries.map((inquiry) => inquiry.askForLeast(sample)));
     const changing = inquiries.filter((inquiry, index) => countsIn(inquiry) !== before[index]);
     const isOver = (round >= QUIET_ROUNDS_MIN && reader.now() > deadline) || reader.isClosed();
     if (changing.length === 0 || isOver) return changing;

@@ -133,6 +133,11 @@ export class ReadBack {
     if (this.#tracing.some(isBlind)) await application.renewLogin(via);
     if (application.renewals > renewals) await this.#writeNew(1);
     for (const inquiry of this.#tracing) {
+      const like = inquiry.read.by === "listing" ? [] : provenWrites.slice(0, 1);
+      const asked = like.map((write) => inquiry.unwrittenLike(write));
+      await inquiry.ask(asked);
+      const [unwritten] = inquiry.answersFor(asked);
+      if (unwritten !== undefined) this.#note(inquiry, { unwritten });
       // The proof's cut write may have been in a queue when the proof asked for it.
       if (cutWrite === undefined || !inquiry.canAsk(cutWrite)) continue;
       await inquiry.ask([cutWrite]);
@@ -159,7 +164,11 @@ export class ReadBack {
     await drain({ reader, inquiries }, (inquiry) =>
       awaited.filter((write) => inquiry.canAsk(write) && isBehind(inquiry, write)),
     );
-    if (padding.length > 0) await askAll(inquiries, () => fresh);
+    // A page has its newest entries more often, and may show a random one too.
+    const withSurplus: Pending = ({ answers, description }) =>
+      fresh.filter(({ id }) => (answers.get(id)?.count ?? 0) > wholeRangeOf(description).most);
+    await askAll(inquiries, withSurplus);
+    await askAll(inquiries, withSurplus);
     if (inquiries === this.#tracing) this.#newWrite = fresh.at(-1);
     for (const inquiry of inquiries) {
       const { undisturbed = [] } = this.#controls.get(inquiry) ?? {};

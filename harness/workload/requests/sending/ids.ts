@@ -20,6 +20,18 @@ export function nextId(): number {
   return lastId;
 }
 
+/** Fits a 32-bit column. */
+const UNUSED_NUMBER = "2000000000";
+
+/** A key of the same form, such as a number, a UUID or a path, that differs in its last word. */
+export function otherKeyThan(key: string): string {
+  return key.replace(/[a-z\d]+(?=[^a-z\d]*$)/i, (word) =>
+    /^\d{1,9}$/.test(word)
+      ? UNUSED_NUMBER
+      : word.replace(/.{1,6}$/, (end) => (/^0+$/.test(end) ? "1" : "0").repeat(end.length)),
+  );
+}
+
 /** The digits of an escape, such as `%20`, are not part of a number that follows it. */
 const NUMBER = /\\u[\da-f]{4}|%[\da-f]{2}|\d+/gi;
 

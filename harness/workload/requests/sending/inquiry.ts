@@ -6,13 +6,13 @@
 import { showsWrite, wholeRangeOf } from "../../../check/requests/showing.ts";
 import type { ReadAnswer, ReadDescription } from "../../../record/request-details.ts";
 import { FAILED_BODY_READ_MAX } from "../../history/reply-excerpt.ts";
-import { hasErrors, resultsOf } from "../syntax/expectations.ts";
+import { hasErrors, isSuccess, resultsOf } from "../syntax/expectations.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render, renderBytes } from "../syntax/variables.ts";
 import { type Exchange, lacking, type Write } from "./application.ts";
-import { idsIn, type Listing, listingOf } from "./ids.ts";
+import { idsIn, type Listing, listingOf, nextId, otherKeyThan } from "./ids.ts";
 import type { Habits } from "./lessons.ts";
-import { cleaned } from "./quotes.ts";
+import { cleaned, valuesAgainstRules } from "./quotes.ts";
 import { IN_FLIGHT, inParallel, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
 import { likenessOf } from "./reply-shape.ts";
 
@@ -66,6 +66,16 @@ export class Inquiry {
     return render(key, id, picked);
   }
 
+  /** Like this write, but with an id and keys that the application has never seen. */
+  unwrittenLike(write: Write): Write {
+    const id = nextId();
+    const keysWith = (change: (value: string) => string): Write["picked"] =>
+      new Map([...write.picked].map(([part, value]) => [part, change(value)]));
+    const unwritten = { id, picked: keysWith((value) => value.replaceAll(`${write.id}`, `${id}`)) };
+    const isNew = this.addressOf(unwritten) !== this.addressOf(write);
+    return isNew ? unwritten : { id, picked: keysWith(otherKeyThan) };
+  }
+
   /** Whether its last answer shows something of the write. */
   shows({ id }: Write): boolean {
     const answer = this.answers.get(id);
@@ -105,6 +115,22 @@ export class Inquiry {
     await inParallel(writes, askOne, lanes);
   }
 
+  /**
+   * Asks twice where a count has risen, and keeps the lower one. A page may show a random entry
+   * beside the others.
+   */
+  async askForLeast(writes: readonly Write[]): Promise<void> {
+    const countOf = ({ id }: Write): number => this.answers.get(id)?.count ?? 0;
+    const before = writes.map(countOf);
+    await this.ask(writes);
+    const risen = writes.filter((write, index) => countOf(write) > (before[index] ?? 0));
+    const first = risen.map(({ id }) => [id, this.answers.get(id)] as const);
+    await this.ask(risen);
+    for (const [id, answer] of first)
+      if (answer !== undefined && answer.count < (this.answers.get(id)?.count ?? 0))
+        this.answers.set(id, answer);
+  }
+
   /** One request, which answers for all of these writes. */
   async #send(writes: readonly Write[]): Promise<void> {
     const { application, via } = this.#reader;
@@ -122,14 +148,17 @@ export class Inquiry {
     }
   }
 
-  #answerIn({ request, id, values, reply, failure }: Exchange): Omit<ReadAnswer, "count"> {
+  #answerIn(exchange: Exchange): Omit<ReadAnswer, "count"> {
+    const { request, id, values, reply, failure } = exchange;
     const { expectation, content } = this.read;
     // The reply may be that of a setup that had to be sent first.
     if (reply === null || request !== this.read)
       return { status: null, holds: [], error: this.#reader.hideSecrets(failure?.error ?? "") };
     const holds = resultsOf(reply, expectation);
     if (content) holds.push(reply.bytes?.equals(renderBytes(content, id, values)) ?? false);
-    if (failure === null) return { status: reply.status, holds };
+    const isEmpty = isSuccess(reply.status) && !/[^\0]/.test(reply.body);
+    if (failure === null) return { status: reply.status, holds, ...(isEmpty && { isEmpty }) };
+    const found = valuesAgainstRules(exchange, this.#reader).map(([, value]) => value);
     const said = cleaned(reply.body.slice(0, FAILED_BODY_READ_MAX), this.#reader).slice(
       0,
       BODY_MAX,
@@ -139,6 +168,7 @@ export class Inquiry {
       status: reply.status,
       holds,
       error: said === "" ? failure.error : `${failure.error}: ${said}`,
+      ...(found.length > 0 && { found }),
       ...(hasErrors(reply.body) && { hasErrors: true }),
       ...(isLikeAbsent && { isLikeAbsent }),
     };
@@ -202,6 +232,7 @@ export function awaitShown(wait: Wait, writes: readonly Write[]): Promise<boolea
 }
 
 export function distinct(answers: readonly ReadAnswer[]): readonly ReadAnswer[] {
-  const keyOf = ({ status, holds, count }: ReadAnswer): string => [status, holds, count].join();
+  const keyOf = ({ status, holds, count, isEmpty }: ReadAnswer): string =>
+    [status, holds, count, isEmpty].join();
   return [...new Map(answers.map((answer) => [keyOf(answer), answer])).values()];
 }

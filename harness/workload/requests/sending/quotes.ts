@@ -2,7 +2,7 @@
 import type { QuotedExchange } from "../../../record/story.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import { hideCredentials, isSecretName } from "../syntax/credentials.ts";
-import { hasErrors, isSuccess } from "../syntax/expectations.ts";
+import { brokenFields, hasErrors, isSuccess } from "../syntax/expectations.ts";
 import { mapLeaves, parseJson } from "../syntax/json.ts";
 import { nameOf } from "../syntax/roles.ts";
 import { type Part, render } from "../syntax/variables.ts";
@@ -59,17 +59,25 @@ function describeBytes(bytes: Buffer): string {
   return `[${bytes.length} bytes${isZeros ? " of zeros" : ""}]`;
 }
 
+/** The path and the start of each value that breaks an `@expect`. */
+export function valuesAgainstRules(
+  { request, reply }: Exchange,
+  reader: Reader,
+): readonly (readonly [string, string])[] {
+  const broken = reply === null ? [] : brokenFields(reply, request.expectation);
+  return broken.map(([path, value]) => [
+    path,
+    isSecretName(path) ? HIDDEN : cleaned(value, reader).slice(0, LEAD),
+  ]);
+}
+
 /** @param id a long reply is quoted around it. Default: from its start */
 export function quote(exchange: Exchange, reader: Reader, id?: number): QuotedExchange {
   const { request, reply } = exchange;
   const [target, sent, status, received] = partsOf(exchange, reader);
   // The value that a rule tests may be beyond the end of the quote.
-  const values = request.expectation.conditions.flatMap((condition) =>
-    reply && received.length > LEAD && !condition.holds(reply)
-      ? (condition.describe(reply) ?? [])
-      : [],
-  );
-  const found = values.map((value) => `(${cleaned(value, reader)})`);
+  const broken = received.length > LEAD ? valuesAgainstRules(exchange, reader) : [];
+  const found = broken.map(([path, value]) => `(${path} is ${value})`);
   const body = id === undefined || received.length <= LEAD * 2 ? received : around(received, id);
   const line =
     reply === null ? `no reply (${status})` : [status, ...found, body || "[empty]"].join(" ");

@@ -13,9 +13,9 @@ interface Condition {
   /** As the file has it. */
   readonly text: string;
   readonly section: "body" | "headers";
-  holds(reply: HttpReply): boolean;
-  /** The value that it tests, as a JSON field. Undefined if that is the whole body. */
-  describe(reply: HttpReply): string | undefined;
+  readonly holds: (reply: HttpReply) => boolean;
+  /** The header or the value in the body that it tests. Undefined if it tests the whole body. */
+  readonly field: { readonly path: string; readonly read: FieldReader } | undefined;
 }
 
 export interface Expectation {
@@ -55,13 +55,12 @@ function parseCondition(line: Line): Condition {
     operator === "==" || operator === "!="
       ? found === wanted
       : (found?.includes(wanted ?? operand) ?? false);
-  const describe = (reply: HttpReply): string | undefined =>
-    path === "*" ? undefined : `${path}: ${JSON.stringify(read(reply) ?? null)}`;
+  const field = path === "*" ? undefined : { path, read };
   return {
     text: line.text,
     section,
     holds: (reply) => matches(read(reply)) !== isNegated,
-    describe,
+    field,
   };
 }
 
@@ -84,6 +83,16 @@ export function objectionTo(
   const unmet = conditions.find((condition) => !condition.holds(reply));
   if (unmet !== undefined) return `status ${status}, expected ${unmet.text}`;
   return reportsErrors(reply, conditions) ? `status ${status} with errors` : null;
+}
+
+/** The path and the value of each field that breaks a condition. */
+export function brokenFields(
+  reply: HttpReply,
+  { conditions }: Expectation,
+): readonly (readonly [string, string])[] {
+  return conditions.flatMap(({ field, holds }) =>
+    field === undefined || holds(reply) ? [] : [[field.path, field.read(reply) ?? "null"] as const],
+  );
 }
 
 /** The rule for the status and then each condition, as a record names them. */

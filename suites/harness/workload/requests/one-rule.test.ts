@@ -54,6 +54,57 @@ await t.test("a job that stays pending is half done, with one read", async (t) =
   t.has(checkHistory(history, { budgetMs: 1_000 }), { verdict: "fail" }, "from the history alone");
 });
 
+await t.test("an interrupted write may be cancelled, but only in every read", async (t) => {
+  const orders = store(
+    () => ["paid", "captured"],
+    (path, id): Reply => {
+      const state = orders.items.get(id)?.[Number(path === "payments")];
+      return state === undefined ? [404] : [200, { id, state }];
+    },
+  );
+  const file =
+    WRITE +
+    read("read", "orders/{{id}}", "$.state == paid") +
+    read("read-payment", "payments/{{id}}", "$.state == captured");
+  const { nextRun } = await proved(t, orders.shop, file, FAST);
+  const judged = async (value: string[], reply: Reply) => {
+    const load = await nextRun();
+    orders.next.push({ value, reply });
+    await load.write(2);
+    return load.judge();
+  };
+  const atomicity = /^pass: .*1 absent \(1 cancelled by the application\)$/;
+  t.match(await judged(["cancelled", "refunded"], null), { atomicity });
+  t.match(await judged(["cancelled", "captured"], null), { atomicity: /^fail/ });
+  t.match(await judged(["cancelled", "authorized"], null), { atomicity: /^fail/ });
+  t.match(await judged(["cancelled", "refunded"], [201]), { durability: /^fail/ });
+});
+
+await t.test("a reply without the id counts while that for an unknown key differs", async (t) => {
+  let page: string | undefined;
+  const counters = store(
+    () => "12 views",
+    (_, number): Reply => {
+      const body = page ?? [...counters.items.values()][Number(number)];
+      return body === undefined ? [404] : [200, body];
+    },
+  );
+  const file = WRITE + read("read", "views/{{write.response.body.$.number}}");
+  const { nextRun } = await proved(t, counters.shop, file, FAST);
+  const judged = async (damage: () => unknown) => {
+    const load = await nextRun();
+    await load.write(2);
+    damage();
+    return (await load.judge()).durability;
+  };
+  t.match(await judged(() => undefined), /^pass: 2 of 2/);
+  t.match(await judged(() => counters.items.set(counters.last(), "\0\0")), /^fail: .*only a part/);
+  const toLoginPage = () => {
+    page = "Please log in";
+  };
+  t.match(await judged(toLoginPage), /^unknown: .*replies the same/);
+});
+
 await t.test("a task's page needs no id", async (t) => {
   const tasks = store(
     () => "done",
@@ -184,23 +235,29 @@ await t.test("a write that overwrites one value is refused as such", async (t) =
 });
 
 for (const path of ["items", "items/{{id}}"]) {
-  await t.test(`a page at /${path} may repeat its five newest entries`, async (t) => {
-    const page = store(
-      () => 1,
-      (_, id): Reply => {
-        const all = [...page.items].flatMap(([key, copies]) => Array<string>(copies).fill(key));
-        const own = all.filter((key) => id === "" || key === id);
-        return [own.length > 0 ? 200 : 404, `<p>${own.join(" ")}<nav>${all.slice(-5).join(" ")}`];
-      },
-    );
-    const control = await proved(t, page.shop, WRITE + read("read", path), FAST);
-    await control.write(8);
-    t.match(await control.judge(), { durability: /^pass: 8 of 8/, duplicates: /^pass: 8/ });
-    const load = await control.nextRun();
-    await load.write(8);
-    page.items.set(page.last(), 2);
-    t.match(await load.judge(), { durability: /^pass/, duplicates: /^fail: 1 of 8/ });
-  });
+  await t.test(
+    `a page at /${path} may repeat its five newest entries, and a random one`,
+    async (t) => {
+      let views = 0;
+      const page = store(
+        () => 1,
+        (_, id): Reply => {
+          const all = [...page.items].flatMap(([key, copies]) => Array<string>(copies).fill(key));
+          const own = all.filter((key) => id === "" || key === id);
+          views += 1;
+          const aside = [...all.slice(-5), all[(views * 37) % all.length]];
+          return [own.length > 0 ? 200 : 404, `<p>${own.join(" ")}<nav>${aside.join(" ")}`];
+        },
+      );
+      const control = await proved(t, page.shop, WRITE + read("read", path), FAST);
+      await control.write(8);
+      t.match(await control.judge(), { durability: /^pass: 8 of 8/, duplicates: /^pass: 8/ });
+      const load = await control.nextRun();
+      await load.write(8);
+      page.items.set(page.last(), 2);
+      t.match(await load.judge(), { durability: /^pass/, duplicates: /^fail: 1 of 8/ });
+    },
+  );
 }
 
 await t.test("a count that varies without a fault is not blamed on one", async (t) => {

@@ -1,0 +1,87 @@
+/** Each recipe of the manual fails on a mock shop with its bug, and passes without it. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { proved, type Reply, Shop } from "./shop.ts";
+
+t.setTimeout(300_000);
+const PHOTO = Buffer.from([0x89, 0x50, 0, 0xff]);
+
+class Tables extends Shop {
+  /** The rows under each path. */
+  readonly rows = new Map<string, unknown[]>();
+  readonly keys = new Set<unknown>();
+  lastId = "";
+  dropsReply = false;
+
+  override handle: Shop["handle"] = ({ line, bytes, headers }): Reply => {
+    const [method, table, id = ""] = line.split(/ ?\//);
+    const path = `${table}/${id}`;
+    if (table === "audit") return [200, { drift: this.#count("orders") - this.#count("ledger") }];
+    const rows = this.rows.get(path);
+    if (method === "GET") return rows ? [200, table === "payments" ? rows : rows[0]] : [404];
+    this.lastId = id;
+    const key = headers["idempotency-key"];
+    if (method === "DELETE") this.rows.delete(path);
+    else if (!this.keys.has(key))
+      this.rows.set(path, [...(rows ?? []), table === "photos" ? bytes : { id }]);
+    if (key !== undefined) this.keys.add(key);
+    if (table === "orders") this.rows.set(`ledger/${id}`, [{ id }]);
+    if (table === "exports") this.rows.set(`jobs/${this.#count("exports")}`, [{ state: "done" }]);
+    const { dropsReply } = this;
+    this.dropsReply = false;
+    return dropsReply ? null : [200, { job: this.#count("exports") }];
+  };
+
+  #count(table: string): number {
+    return [...this.rows.keys()].filter((path) => path.startsWith(`${table}/`)).length;
+  }
+
+  get lastJob(): string {
+    return `jobs/${this.#count("exports")}`;
+  }
+}
+
+/** What the crash does to a shop with the bug, and the check that must then fail. */
+const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> = {
+  "Two tables": ["atomicity", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
+  "An upload": ["durability", (shop, id) => shop.rows.set(`photos/${id}`, [Buffer.alloc(0)])],
+  "A background job": ["durability", (shop) => shop.rows.set(shop.lastJob, [{ state: "running" }])],
+  "A retry": ["duplicates", (shop) => shop.keys.clear()],
+  "A deletion": ["durability", (shop, id) => shop.rows.set(`keys/${id}`, [{ id }])],
+  "An invariant": ["consistency", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
+  "An accepted loss": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
+};
+
+const recipes = [
+  ...readFileSync("docs/guides/recipes.md", "utf8").matchAll(/^## (.*)\n[^`]*```http\n([^`]*)/gm),
+];
+t.same(
+  recipes.map(([, title]) => title),
+  Object.keys(BUGS),
+);
+
+for (const [, title = "", recipe = ""] of recipes) {
+  await t.test(title, async (t) => {
+    const photo = join(t.testdir({ "photo.png": PHOTO }), "photo.png");
+    const file = recipe.replaceAll("//shop/", "//cluster/").replaceAll("./photo.png", photo);
+    const [check, bug] = BUGS[title] ?? [];
+    for (const hasBug of [false, true]) {
+      const shop = new Tables();
+      const load = await proved(t, shop, file, { skipsPauses: title !== "A retry" });
+      await load.write(1);
+      const oldId = shop.lastId;
+      load.skip(60_000);
+      shop.dropsReply = title === "Two tables" || title === "A retry";
+      await load.write(1);
+      if (title === "An accepted loss") shop.rows.delete(`orders/${shop.lastId}`);
+      if (hasBug) bug?.(shop, oldId);
+      load.fault();
+      const { durability, atomicity, duplicates, consistency, reads } = await load.judge();
+      const troubles = Object.entries({ durability, atomicity, duplicates, consistency, reads })
+        .filter(([, result = "pass"]) => !result.startsWith("pass"))
+        .map(([name, result = ""]) => `${name} ${result.split(":")[0]}`);
+      t.same(troubles, hasBug ? [`${check} fail`] : []);
+    }
+  });
+}
