@@ -1,6 +1,6 @@
 /**
  * Reads a service's local Dockerfile for its base image, ports and commands, without building it.
- * ../setup uses them to guess what the service is and where it listens.
+ * kinds.ts and http-ports.ts use them to guess what the service is and where it listens.
  */
 import { resolve } from "node:path";
 import type { ServiceConfig } from "./deployment.ts";

@@ -1,6 +1,7 @@
 /**
- * Tells the shared client code (../external) how to reach and log in to the servers of a stack, the
- * running services of a compose file. system.ts creates one `StackServers` for each run.
+ * Tells the shared client code (harness/servers/external) how to reach and log in to the servers of
+ * a stack, the running services of a compose file. system.ts creates one `StackServers` for each
+ * run.
  *
  * Connections start at a holder, a helper container that owns one node's network. Clients are
  * therefore on the stack's networks, and have a site and links like any node.
