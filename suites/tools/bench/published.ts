@@ -39,7 +39,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   "native-size": { rows: /^(Host memory|Takeover|… \d+ GB$)/ },
-  takeover: { rows: MEASURED, columns: ["Measurement", "Median (range)"] },
   "mirror-price": {
     rows: /^(pgbench|…|Layer)/,
     columns: ["Measurement", "Median (range)"],
