@@ -10,8 +10,8 @@ const MOST_USEFUL_FIRST = [
   "lost writes",
   "stages",
   "interrupted",
-  "failovers",
   "redundancy",
+  "failovers",
   "fault",
   "requests",
   "divergence",
@@ -41,7 +41,8 @@ export function failureFigures(
   const chosen = new Map<Fact, Fact>();
   let left = LINES_MAX;
   for (const fact of wanted) {
-    const hasRoom = heightOf(fact) <= Math.min(left, fact.tone === undefined ? 1 : 2);
+    const needsDetail = fact.tone !== undefined || fact.label === "interrupted";
+    const hasRoom = heightOf(fact) <= Math.min(left, needsDetail ? 2 : 1);
     const shown = hasRoom ? fact : { ...fact, detail: "" };
     if (heightOf(shown) > left) continue;
     chosen.set(fact, shown);

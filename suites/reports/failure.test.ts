@@ -17,7 +17,7 @@ function series(changes: Partial<VerdictDocument> = {}): VerdictDocument {
     fault: "kill-host",
     target: "a",
     atMs: 5_000 * index,
-    writes: { "half-done": 18, absent: 6 },
+    writes: { "half-done": 18, whole: 1, absent: 6 },
   }));
   const recovery = each.flatMap((_, index) =>
     RELEASED.verdict.recovery
@@ -46,7 +46,7 @@ await t.test("a failure has five lines of figures, and --verbose has all", async
   const lines = figuresIn(renderVerdict(series(), SCREEN, BRIEF));
   t.same(
     lines.map((line) => line.slice(0, 17).trim()),
-    ["downtime", "lost writes", "failovers", "interrupted", "redundancy"],
+    ["downtime", "lost writes", "interrupted", "", "redundancy"],
   );
   const verbose = renderVerdict(series(), SCREEN).replace(/\s+/g, " ");
   t.match(verbose, /stages .* 347 blocks when the load ended|347 blocks when the load .* stages/);

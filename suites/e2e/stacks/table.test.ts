@@ -96,7 +96,7 @@ await t.test(
   async (t) => {
     const more = ", restart: always, environment: [DB_PASSWORD=swordfish]";
     const dir = t.testdir(project(`\n  web: ${service("loop 3000", more)}`));
-    t.match(await inProject(dir, `run restart/web ${RUN}`), {
+    t.match(await inProject(dir, `run restart/web ${RUN} --option stableMs=5s`), {
       status: 1,
       out: /log of web:\n(.*\n)* {2}\| Error: cannot log in as \[secret\]\n/,
     });
