@@ -51,7 +51,7 @@ await t.test("a stack survives the loss of its site", { ...options }, async (t) 
 
 const UNFLUSHED = [
   ["FLUSH=off", "uploads of worker, front"],
-  ["APPENDFSYNC=no", "/data of cache"],
+  ["APPENDONLY=no", "/data of cache"],
   ["COMMIT=off", "data of db"],
 ] as const;
 
