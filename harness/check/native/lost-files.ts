@@ -52,10 +52,17 @@ function unsyncedFilesIn(
     const lastSentAt = acked.reduce((last, it) => Math.max(last, it.operation.invokedAt), 0);
     const lostAt = acked.filter(isLost).map(({ ackedAt }) => ackedAt);
     lostAt.sort((left, right) => left - right);
+    // The next sync of any file also commits a rename, so no later write could show that one.
+    const shown = files.filter(
+      ({ damage, changedAtUs }) =>
+        changedAtUs < lastSentAt || (damage === "rename" && changedAtUs < (lostAt[0] ?? 0)),
+    );
+    const lastAckedAt = acked.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
     return files.flatMap((file) => {
-      // The next sync of any file also commits a rename, so no later write could show that one.
-      const precedesLosses = file.damage === "rename" && file.changedAtUs < (lostAt[0] ?? 0);
-      if (file.changedAtUs >= lastSentAt && !precedesLosses) return [];
+      // A server that left one file unsynced did the same with those of its last writes.
+      const isAlike =
+        file.changedAtUs < lastAckedAt && shown.some((it) => it.damage === file.damage);
+      if (!isAlike) return [];
       const damaged: DamagedFile = { ...file, volume, members, isLayer };
       return { file: damaged, mayExplainLoss: file.changedAtUs < (lostAt.at(-1) ?? 0) };
     });

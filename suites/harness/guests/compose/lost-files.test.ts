@@ -76,7 +76,13 @@ for (const [seen, disk, damage] of [
 }
 
 await t.test("the advice follows the damage", async (t) => {
-  const uploads = ["110 a 1 9", "111 b 2 9", "112 c 3 9", "113 /var/log/app 4 9"];
+  const uploads = [
+    "110 a 1 9",
+    "111 b 2 9",
+    "212 c 3 9",
+    "230 in-flight 5 9",
+    "113 /var/log/app 4 9",
+  ];
   t.match(filesFindingOf(crash(uploads, ["110 a 1 0"]), LOST), {
     evidence:
       /^After the crash, the volume files of app lacked the data of a; the name of b and c\.$/,
