@@ -203,6 +203,6 @@ function handleForGuest(
   if (asked.kind === "watch-flushes")
     answer({ isWatching: machine?.watchFlushes?.(asked.watch ?? null) });
   else if (asked.kind === "power-on-guest") answer({ wasOff: machine?.powerOn?.() });
-  else if (asked.kind === "flush-guest" && machine?.flush) machine.flush(() => answer({}));
+  else if (machine?.flush) machine.flush(() => answer({}));
   else answer({});
 }
