@@ -79,7 +79,7 @@ export const jamLink = defineFault({
   summary: "holds traffic on links until healed, one way or both",
   effect: {
     local:
-      "a `bandwidth` toxic of 0 queues bytes in the proxy and kernel. Healing delivers them in order",
+      "a `latency` toxic of 23 days queues bytes in the proxy and kernel. Healing delivers them in order",
     sim: "bytes queue. Healing delivers them in order",
   },
   proves: "every link passed a probe before the fault and held one during it",
