@@ -40,7 +40,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "resync-rate": { rows: /^[`…]/ },
   "native-size": { rows: /^(Host memory|Takeover|… \d+ GB$)/ },
   "mirror-price": {
-    rows: /^(pgbench|…|Layer)/,
+    rows: /^(pgbench|…)/,
     columns: ["Measurement", "Median (range)"],
   },
   "recovery-site": { rows: MEASURED },

@@ -1,4 +1,14 @@
-/** The price of the mirror, and of each layer in it: pgbench on several servers, in turns. */
+/**
+ * The price of the mirror, and of each layer in it: pgbench on several servers, in turns.
+ *
+ * A layer's figure is the share of throughput that remains after it. In each round the three
+ * multiply to the mirror's share of a plain server. Their medians need not.
+ * 1. The block device: each write and flush crosses ext4, a loop device, nbdfuse and NBD. This is
+ *    the guest's sandbox on nbdkit, against a plain server.
+ * 2. One hop for the clients: that sandbox behind Toxiproxy, against the same without it.
+ * 3. The two hosts: the mirror, against layer 2. It adds the second copy, checksums, write intents,
+ *    leases and the proxy between the hosts, and has Faultline's own switch and NBD server.
+ */
 import { execa } from "execa";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
