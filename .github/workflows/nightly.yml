@@ -18,26 +18,26 @@ jobs:
       fail-fast: false
       matrix:
         part:
-          - adapters
-          - campaigns
-          - clusters
-          - combinations
-          - debian
-          - experiments
-          - gallery
-          - images
-          - incidents
-          - limits
-          - machine
-          - protected
-          - random
-          - scenarios
-          - services
-          - simulated
-          - stacks
-          - tables
+          - adapters # third-party servers
+          - campaigns # searches for planted bugs, and workers on a queue
+          - clusters # live clusters of each guest and system, commands, the console, signals
+          - combinations # `run` of each guest and system, with each level, bed and workload
+          - debian # PostgreSQL on Debian at Level 3
+          - experiments # those combinations for `limits` and `compare`
+          - gallery # the slow rows of docs/guides/bugs-found.md
+          - images # small VM images
+          - incidents # a live cluster's incidents against an outside client, under every fault
+          - limits # `limits` on real servers, and `--ssh`
+          - machine # failovers in an emulated Debian with systemd, cgroup v2, AppArmor and KVM
+          - protected # the application around a protected service, and a whole stack's cluster
+          - random # those combinations for random plans
+          - scenarios # every scenario on real processes, and its agreement with the simulator
+          - services # compose services as guests, writable layers and upgrades
+          - simulated # soak tests and more seeds
+          - stacks # users' compose files: clients, replicated servers, jobs, workflow and guide
+          - tables # whole tables of a compose file, and the slow columns
           - mutants
-          - applications
+          - applications # real applications, and generated stacks against plain Compose
           - sim
           - hosts
           - servers
