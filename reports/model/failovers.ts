@@ -129,7 +129,8 @@ function aimedIn(runs: Runs): Fact {
   const hit = new Set(
     aims.flatMap(({ flush, isAlone }) => (isAlone && flush > 0 && flush <= flushes ? flush : [])),
   );
-  const detail = `they hit ${whole(hit.size)} of a write's ${whole(flushes)} ${flushes === 1 ? "flush" : "flushes"}`;
+  const share = `${whole(hit.size)} of a write's ${whole(flushes)} ${flushes === 1 ? "flush" : "flushes"}`;
+  const detail = `they hit ${flushes === 1 && hit.size === 1 ? "a write's only flush" : share}`;
   return { label, value: counted(aims.length, "failover"), detail };
 }
 

@@ -32,7 +32,7 @@ export const FAILOVER_SCENARIOS = {
   3: ["level3/kill-active", "level3/blackhole-active"],
 } as const;
 
-/** Enough to find a bug that shows in one failover of seven, in a few minutes. */
+/** Enough to aim at ten flushes of a write, beside ten random crashes, in a few minutes. */
 const FAILOVERS = 20;
 
 /**
