@@ -14,6 +14,7 @@ import { docker, skipWithoutDocker } from "../../support/docker.ts";
 import { inProject, latestVerdict } from "../../support/stacks.ts";
 import { losesGiteasWrites, measuresGitea } from "./protected-gitea.ts";
 import { protectsMiniflux } from "./protected-miniflux.ts";
+import { failsUntilRemedied, UNSYNCED_STACKS } from "./unsynced-stacks.ts";
 import { agreesWithCount, WHOLE_STACK_RUNS } from "./whole-stacks.ts";
 
 const FOLDER = "suites/long/applications";
@@ -44,7 +45,7 @@ function copyOf(t: Test, name: string): string {
 await t.test("the images build", { ...options }, async (t) => {
   const path = "ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   await docker("import", "--change", path, archive ?? "", "faultline-applications/root");
-  for (const image of IMAGES) {
+  for (const image of [...IMAGES, ...UNSYNCED_STACKS.map(({ name }) => name)]) {
     const tag = `faultline-applications/${image}`;
     t.ok(await docker("build", "-q", "--target", image, "-t", tag, join(FOLDER, "images")), image);
   }
@@ -105,5 +106,11 @@ await t.test("Miniflux passes with its database at Level 3", { ...options }, asy
 for (const run of WHOLE_STACK_RUNS) {
   await t.test(`all of ${run.name} with ${run.requests} in ${run.scenario}`, { ...options }, (t) =>
     agreesWithCount(t, copyOf(t, run.name), run),
+  );
+}
+
+for (const { name, cause } of UNSYNCED_STACKS) {
+  await t.test(`${name} loses unsynced writes, and passes with its remedy`, { ...options }, (t) =>
+    failsUntilRemedied(t, copyOf(t, name), cause),
   );
 }

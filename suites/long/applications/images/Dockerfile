@@ -58,3 +58,23 @@ COPY celeryconfig.py /usr/local/lib/python3.11/dist-packages/
 USER nobody
 WORKDIR /tmp
 ENTRYPOINT ["python3", "-m", "celery", "--config", "celeryconfig"]
+
+FROM faultline-applications/root AS pocketbase
+ENTRYPOINT ["pocketbase"]
+
+FROM faultline-applications/root AS meilisearch
+WORKDIR /indexes
+CMD ["meilisearch", "--http-addr=0.0.0.0:7700", "--no-analytics", "--log-level=WARN"]
+
+FROM faultline-applications/root AS kinto
+RUN mv /usr/local/kinto /opt/kinto
+ENV PYTHONPATH=/opt/kinto KINTO_INI=/etc/server.ini
+CMD ["sh", "-c", "python3 -m kinto migrate && exec python3 -m kinto start"]
+
+FROM node:24-slim AS verdaccio
+COPY --from=faultline-applications/root /usr/local/verdaccio /opt
+CMD ["node", "/opt/node_modules/.bin/verdaccio", "--config=/etc/registry.yaml"]
+
+FROM node:24-slim AS node-red
+COPY --from=faultline-applications/root /usr/local/node-red /opt
+CMD ["node", "/opt/node_modules/.bin/node-red", "--userDir=/flows", "--no-telemetry"]

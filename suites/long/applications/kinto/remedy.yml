@@ -1,0 +1,3 @@
+services:
+  kinto:
+    volumes: ["./sync-uploads.py:/opt/kinto/usercustomize.py:ro"]
