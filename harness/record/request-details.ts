@@ -34,6 +34,8 @@ export interface ReadAnswer {
 export interface ReadProof {
   /** For acknowledged writes, once they had stopped changing. */
   readonly whole: readonly ReadAnswer[];
+  /** How old the first of them was at its last reading. */
+  readonly watchedMs?: number;
   /** Their counts never stopped changing. */
   readonly isUnsteady?: true;
   /** For an id or a key that was never written. */
@@ -70,6 +72,8 @@ export interface ReadControls {
   readonly proven?: readonly ReadAnswer[];
   /** The distinct answers for new writes, which no fault has hit. */
   readonly undisturbed?: readonly ReadAnswer[];
+  /** For how long such a write was seen to have a lower count than those of the proof have now. */
+  readonly behindMs?: number;
   /** The wait ended after this long, although writes were still appearing. */
   readonly gaveUpMs?: number;
   /** The size of a listing: its rows, and how often it has any id. */
@@ -161,6 +165,7 @@ const controls = v.object({
   afterLogin: oneAnswer,
   proven: v.exactOptional(v.array(answer)),
   undisturbed: v.exactOptional(v.array(answer)),
+  behindMs: v.exactOptional(v.number()),
   gaveUpMs: v.exactOptional(v.number()),
   size: v.exactOptional(v.object({ rows: count, entries: count })),
   hasDisplaced: flag,
@@ -183,6 +188,7 @@ const readSchema = v.object({
   proof: v.exactOptional(
     v.object({
       whole: v.array(answer),
+      watchedMs: v.exactOptional(v.number()),
       isUnsteady: flag,
       unwritten: oneAnswer,
       cut: oneAnswer,

@@ -65,7 +65,7 @@ export function checkAtomicity(
   const cut = withFate("cut").length;
   const whole = withFate("whole").length + withFate("doubled").length;
   const cancelled = withFate("absent").filter(({ readings }) =>
-    readings.some(({ answer }) => answer && isCancelled(answer)),
+    readings.some(({ answer, read }) => answer && isCancelled(answer, read)),
   ).length;
   const ofThem = cancelled > 0 ? ` (${grouped(cancelled)} cancelled by the application)` : "";
   const fates = `${grouped(whole)} whole, ${grouped(absent)} absent${ofThem}${cut > 0 ? `, ${grouped(cut)} cut between two requests` : ""}`;

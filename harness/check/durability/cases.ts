@@ -10,7 +10,7 @@ export interface Case {
   /** The check that it concerns. A write may have a case for `duplicates` and for one other. */
   readonly check: "durability" | "atomicity" | "duplicates";
   readonly write: TracedWrite;
-  /** Undefined if no fault came after the write. */
+  /** The first fault after its first attempt, if there was one. */
   readonly hit: Hit | undefined;
   readonly ageMs: number | undefined;
   /** The file's `@allow` lines accept it. */
@@ -26,7 +26,9 @@ export function casesOf(
   return writes.flatMap((write) => {
     const { attempts, readings, fate, isAcknowledged } = write;
     const hit = hitAfter(attempts[0]?.invokedAt ?? 0);
-    const ageMs = ageMsAt(hit, Math.max(...attempts.map(endedAtOf)));
+    // A retry that is acknowledged makes the promise again.
+    const promise = attempts.find(({ end }) => end.kind === "ok") ?? attempts[0];
+    const ageMs = promise && ageMsAt(hitAfter(promise.invokedAt), endedAtOf(promise));
     const cases: Case[] = [];
     if (fate === "lost" || fate === "half-done") {
       const isAllowed = !promisedOf(readings, ageMs).some(isMiss);

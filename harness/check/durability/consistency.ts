@@ -10,19 +10,24 @@ const name = "consistency";
 /** These concern the request, and not what it asks for. */
 const REFUSALS: readonly unknown[] = [401, 403, 408, 419, 429, 440];
 
+/** Whether the reply shows that the invariant does not hold, and is no mere failure of the read. */
+export function breaksInvariant(read: ReadDescription): boolean {
+  const { atRest } = read.controls ?? {};
+  if (atRest === undefined || meets(atRest)) return false;
+  const { status, hasErrors, found = [] } = atRest;
+  if (status === null || REFUSALS.includes(status) || (status >= 300 && status < 400)) return false;
+  if ((status < 300 && !hasErrors) || found.some((value) => value !== "null")) return true;
+  // A listing that fails may have grown too long, which the check `reads` decides.
+  return read.by !== "listing" && read.expects?.[0] !== USUAL_STATUS && status < 502;
+}
+
 /** Undefined for a read that states no invariant. */
-export function invariantVerdictOf(read: ReadDescription): CheckResult["verdict"] | undefined {
+function invariantVerdictOf(read: ReadDescription): CheckResult["verdict"] | undefined {
   const { atRest, newWrite } = read.controls ?? {};
   if (atRest === undefined) return undefined;
   if (meets(atRest)) return "pass";
-  const { status, hasErrors } = atRest;
-  if (status === null || REFUSALS.includes(status) || (status >= 300 && status < 400))
-    return "unknown";
-  if (status < 300 && !hasErrors) return "fail";
-  // A listing that fails may have grown too long, which the check `reads` decides.
-  if (read.by === "listing") return "unknown";
-  if (isFailure(atRest)) return newWrite === undefined ? "unknown" : "fail";
-  return read.expects?.[0] === USUAL_STATUS ? "unknown" : "fail";
+  const failsBesideWrites = read.by !== "listing" && newWrite && atRest.status && isFailure(atRest);
+  return breaksInvariant(read) || failsBesideWrites ? "fail" : "unknown";
 }
 
 /** Empty if the file states no invariant. */
@@ -32,7 +37,7 @@ export function checkConsistency(reads: readonly ReadDescription[]): readonly Ch
     const answer = read?.controls?.atRest;
     if (read === undefined || answer === undefined) continue;
     const rules = unmetBy(answer, read).join(" and ");
-    const what = verdict === "fail" ? "no longer holds" : "could not be read";
+    const what = breaksInvariant(read) ? "no longer holds" : "could not be read";
     const why = `the invariant ${rules ? `${rules} ` : ""}of "${read.name}" (${read.at}) ${what}: ${answer.error}`;
     return [{ name, verdict, why }];
   }

@@ -50,7 +50,7 @@ export function durabilityOf(
   const checked = writes.filter(isChecked).length;
   const lost = writes.filter((write) => write.outcome.kind === "lost");
   const hitAfter = hitFinder(events, writes[0]?.failures ?? []);
-  const hitOf: HitOf = (write) => hitAfter(write.firstSentAt ?? write.operation.invokedAt);
+  const hitOf: HitOf = (write) => hitAfter(write.operation.invokedAt);
   const ageOf = (write: AcknowledgedWrite): number | undefined =>
     ageMsAt(hitOf(write), write.ackedAt);
   const promised = (write: AcknowledgedWrite): readonly Reading[] | undefined =>

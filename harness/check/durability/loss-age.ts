@@ -24,8 +24,8 @@ export function failureTimesOf(operations: readonly Operation[]): readonly Micro
 }
 
 /**
- * Its result gives the first fault after a write was sent. A fault that no client noticed, such as
- * a slow link, has restarted nothing, so it counts only if no later one was noticed.
+ * Its result gives the first fault after a write was sent. A kind of fault that no client ever
+ * noticed, such as a slow link, has restarted nothing. It counts only if no other kind follows.
  */
 export function hitFinder(
   events: readonly RunEvent[],
@@ -43,7 +43,10 @@ export function hitFinder(
       noticedAt: isOwn ? failedAt : undefined,
     };
   });
-  const noticed = hits.filter(({ noticedAt }) => noticedAt !== undefined);
+  const kinds = new Set(
+    hits.flatMap((it) => (it.noticedAt === undefined ? [] : it.span.fault.fault)),
+  );
+  const noticed = hits.filter(({ span }) => kinds.has(span.fault.fault));
   const firstAfter = (some: readonly Hit[], sentAt: Micros): Hit | undefined =>
     some[partitionPoint(some, ({ span }) => span.to < sentAt)];
   return (sentAt) => firstAfter(noticed, sentAt) ?? firstAfter(hits, sentAt);

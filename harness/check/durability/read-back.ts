@@ -42,8 +42,6 @@ export interface AcknowledgedWrite {
   readonly outcome: WriteOutcome;
   /** What each read of a request file shows of it. Absent in a record before 0.12.0. */
   readonly readings?: readonly Reading[] | undefined;
-  /** The start of its first attempt, if it is a retry. */
-  readonly firstSentAt?: Micros | undefined;
   /** When the other writes of its history failed. All writes share this list. */
   readonly failures?: readonly Micros[];
 }
@@ -62,10 +60,6 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
   const by = readsOf(operations);
   const kept: WriteOutcome = by.length === 0 ? KEPT : { kind: "kept", by };
   const failures = failureTimesOf(operations);
-  const firstAttempts = finalReads
-    ? operations.filter((it) => it.role !== "readback" && !it.isRetry)
-    : [];
-  const sentAt = new Map(firstAttempts.map((it) => [idOf(it), it.invokedAt]));
   const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
@@ -77,8 +71,7 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
     if (isChecked && readings !== undefined) outcome = outcomeOfReadings(readings, operation, use);
     else if (isChecked) outcome = outcomeOf(operation, end.at, use);
     if (hasStalled && outcome.kind === "lost") outcome = { ...outcome, isStalled: true };
-    const firstSentAt = operation.isRetry && sentAt.get(idOf(operation));
-    const more = { failures, ...(readings && { readings, firstSentAt }) };
+    const more = { failures, ...(readings && { readings }) };
     checked.push({
       operation,
       ackedAt: end.at,

@@ -4,9 +4,12 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { Reading } from "./readings.ts";
+import { isDeletion } from "./showing.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 const WRITE_BACK_MS = 40_000;
+/** A run waits for the allowed time before its first fault. */
+export const LOSS_MAX_MS = 600_000;
 const STEP_MS = 5_000;
 
 /** @param ageMs undefined if no fault came after the write */
@@ -20,9 +23,12 @@ export function promisedOf(
   ageMs: number | undefined,
 ): readonly Reading[] {
   const promised = readings.filter(({ read }) => !covers(read.allows?.lossMs, ageMs));
-  // The address of a write that is gone may have gone to another.
+  // The address of a write that is gone may have gone to another. It looks deleted too.
   const isGone = ({ read, showing, answer }: Reading): boolean =>
-    covers(read.allows?.wholeLossMs, ageMs) && (showing === "absent" || answer?.isReused === true);
+    covers(read.allows?.wholeLossMs, ageMs) &&
+    (showing === "absent" ||
+      answer?.isReused === true ||
+      (isDeletion(read) && showing === "whole"));
   return promised.some(({ showing }) => showing === "absent") && promised.every(isGone)
     ? []
     : promised;
@@ -39,7 +45,7 @@ export function allowedLossMsOf(
 }
 
 /** The line that accepts losses up to this age, also if a later crash finds older unsynced data. */
-export function allowLineFor(oldestMs: number): string {
+export function allowLineFor(oldestMs: number): string | undefined {
   const ms = Math.max(WRITE_BACK_MS, STEP_MS * Math.ceil(oldestMs / STEP_MS + 1));
-  return `# @allow loss ${ms / 1_000}s`;
+  return ms > LOSS_MAX_MS ? undefined : `# @allow loss ${ms / 1_000}s`;
 }

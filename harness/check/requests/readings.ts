@@ -82,14 +82,16 @@ export class FinalReads {
       return { showing: isDestroyed ? "destroyed" : "error", error: answer.error };
     }
     // Its address has gone to another write, so the reply is about that one.
-    if (answer.isReused && !sending.isAcknowledged) return { showing: "absent" };
     const isShown = isThere({ showing });
+    if (answer.isReused && !(isShown && sending.isAcknowledged)) return { showing: "absent" };
     const error =
       (isShown ? credulityOf(read) : (this.#blindness.get(read) ?? answer.doubt)) ??
       (isShown && answer.isReused ? REUSED : undefined) ??
-      (showing === "more" || showing === "part" ? variationOf(answer, read) : undefined);
+      ((showing === "more" && !read.allows?.duplicates) || showing === "part"
+        ? variationOf(answer, read)
+        : undefined);
     if (error !== undefined) return { showing: "unreadable", error };
-    return isShown ? { showing, ...copiesOf(answer, read, sending) } : { showing };
+    return isShown ? { showing, ...copiesOf(answer, showing, read, sending) } : { showing };
   }
 }
 
@@ -119,25 +121,26 @@ function hasDestroyed(answer: ReadAnswer, read: ReadDescription, sending: Sendin
   return showsNewWrite(read) && (sending.isAcknowledged || !absent.some(isFailure));
 }
 
-/** A count is no fault's doing if some new writes get it too, or if all writes have shrunk to it. */
+/** A count is no fault's doing if some new writes get it too. It may not be if all writes have it now. */
 function variationOf(answer: ReadAnswer, read: ReadDescription): string | undefined {
   const { undisturbed = [], proven = [] } = read.controls ?? {};
   const isAlike = (other: ReadAnswer): boolean =>
     meets(other) && other.count === answer.count && other.isEmpty === answer.isEmpty;
   if (!meets(answer) || !undisturbed.some(isAlike)) return undefined;
   const isMixed = undisturbed.some((other) => showingOf(other, read, true) === "whole");
-  const hasShrunk = answer.count < wholeRangeOf(read).least && proven.every(isAlike);
-  if (!isMixed && !hasShrunk) return undefined;
+  const hasChangedAll = proven.length > 0 && proven.every(isAlike);
+  if (!isMixed && !hasChangedAll) return undefined;
   return `its reply has the id ${counted(answer.count, "time")}, unlike those of the proof, but so do some that no fault has hit. Let the read show the same for every write`;
 }
 
 function copiesOf(
   { count, status }: ReadAnswer,
+  showing: Showing,
   read: ReadDescription,
   { isRetried }: Sending,
 ): Pick<Reading, "copies" | "doubt"> {
   const { least, most } = wholeRangeOf(read);
-  if (count > most && Number(status) < 300) return { copies: Math.ceil(count / Math.max(1, most)) };
+  if (showing === "more") return { copies: Math.max(2, Math.ceil(count / Math.max(1, most))) };
   // The second copy of a retried write gets another reply, and so another address.
   if (least === 0 || Number(status) >= 300 || read.by === "reply") return {};
   if (!Number.isFinite(most)) return {};

@@ -46,9 +46,33 @@ export function isFailure({ status, hasErrors }: ReadAnswer): boolean {
   return status === null || status >= 500 || (hasErrors === true && status < 300);
 }
 
-/** The value that breaks an `@expect` says that the write was undone, and not that it is stuck. */
-export function isCancelled({ found = [] }: ReadAnswer): boolean {
-  return found.some((value) => CANCELLED.test(value));
+/** The operand of a rule such as `$.state == "paid"`. Undefined for any other rule. */
+function operandOf(rule: string): string | undefined {
+  return /^\$\S*\s+==\s+["']?(.*?)["']?$/.exec(rule)?.[1];
+}
+
+/** Whether a value names a state, unlike a number, a boolean or null. */
+function isWord(value = "null"): boolean {
+  return Number.isNaN(Number(value)) && !["true", "false", "null"].includes(value);
+}
+
+/** Every state that the read tests says that the write was undone. None is stuck or complete. */
+export function isCancelled(
+  { found = [], holds }: ReadAnswer,
+  { expects = [] }: ReadDescription,
+): boolean {
+  const states = found.filter(isWord);
+  const hasKeptState = expects.some((rule, index) => holds[index] && isWord(operandOf(rule)));
+  return states.length > 0 && states.every((state) => CANCELLED.test(state)) && !hasKeptState;
+}
+
+/** Each rule that is broken counts something, as `$.total == 1` does, and has found more of it. */
+function exceedsRules(answer: ReadAnswer, read: ReadDescription): boolean {
+  const wanted = unmetBy(answer, read).map((rule) => Number(operandOf(rule)));
+  return (
+    wanted.length > 0 &&
+    wanted.every((number, index) => number > 0 && Number(answer.found?.[index]) > number)
+  );
 }
 
 /** An error page may repeat the request, so only a 2xx has a count that means anything. */
@@ -79,8 +103,8 @@ export function rangeOf(answers: readonly ReadAnswer[] = []): Range | undefined 
 }
 
 /**
- * The counts of a whole write. A slow worker may have added to them after the proof. The proof's
- * own writes then have more at the end, and so do writes that no fault has hit.
+ * The counts of a whole write. A worker may have added to them after the proof's last reading. The
+ * proof's own writes then have more at the end, and a new write takes at least as long to get there.
  */
 export function wholeRangeOf(read: ReadDescription): Range {
   const { proof, controls } = read;
@@ -89,7 +113,8 @@ export function wholeRangeOf(read: ReadDescription): Range {
   const later = rangeOf(controls?.proven);
   const fresh = rangeOf(controls?.undisturbed);
   if (later === undefined || fresh === undefined) return learnt;
-  return later.least > learnt.most && fresh.least >= later.least ? later : learnt;
+  const isSlow = (controls?.behindMs ?? 0) > (proof?.watchedMs ?? 0);
+  return isSlow && later.least > learnt.most && fresh.least >= later.least ? later : learnt;
 }
 
 /** Whether the read shows a write of several requests as whole before the last one is sent. */
@@ -104,7 +129,7 @@ function isEnough(answer: ReadAnswer, read: ReadDescription): boolean {
 
 function isLikeAbsent(answer: ReadAnswer, { proof, controls }: ReadDescription): boolean {
   if (!isCounted(answer) || answer.hasErrors) return answer.isLikeAbsent === true;
-  return [proof?.unwritten, proof?.cut, controls?.cut].some(
+  return [proof?.unwritten, proof?.cut, controls?.unwritten, controls?.cut].some(
     (absent) =>
       absent?.status === answer.status &&
       absent.count === answer.count &&
@@ -127,12 +152,16 @@ export function showingOf(
     if (answer.isEmpty && least === 0 && !read.proof?.whole.some((it) => it.isEmpty)) return "part";
     if (!isCounted(answer) || (count >= least && count <= most)) return "whole";
     if (count > most) return "more";
-    return count <= echoOf(read) || isLikeAbsent(answer, read) ? "absent" : "part";
+    const { unwritten } = read.proof ?? {};
+    const isLikeUnwritten = count <= echoOf(read) && (unwritten === undefined || meets(unwritten));
+    return isLikeUnwritten || isLikeAbsent(answer, read) ? "absent" : "part";
   }
   if (NOT_FOUND.includes(answer.status)) return "absent";
   if (read.by === "listing") return "error";
   if (isLikeAbsent(answer, read)) return isCounted(answer) || !isAcknowledged ? "absent" : "error";
   if (!isCounted(answer) || answer.hasErrors) return "error";
-  if (!isAcknowledged && isCancelled(answer)) return "absent";
-  return least > 0 && count > most ? "more" : "part";
+  if (!isAcknowledged && isCancelled(answer, read)) return "absent";
+  // The address of what was deleted has gone to another write.
+  if (isDeletion(read) && count === 0 && Boolean(read.proof?.cut?.count)) return "whole";
+  return exceedsRules(answer, read) ? "more" : "part";
 }

@@ -3,7 +3,7 @@ import type { ReadDescription } from "../../record/request-details.ts";
 import type { Story } from "../../record/story.ts";
 import type { Case } from "../durability/cases.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
-import type { FilesFinding } from "../native/lost-files.ts";
+import type { DamagedFile, FilesFinding } from "../native/lost-files.ts";
 import { allowLineFor } from "../requests/allowances.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { isMiss, isThere } from "../requests/readings.ts";
@@ -12,20 +12,28 @@ import { meets } from "../requests/showing.ts";
 export const INVARIANT_REMEDY =
   "Change all the values that the invariant relates in one transaction, or repair them when the application starts.";
 
+/** A half-done write has many causes, so it needs a damaged file of its own. */
+function isExplainedBy(
+  { files }: FilesFinding,
+  { check, write }: Pick<Case, "check" | "write">,
+): boolean {
+  const { attempts, id } = write;
+  const [from, to] = [attempts[0]?.invokedAt ?? 0, Math.max(...attempts.map(endedAtOf))];
+  const isOwn = ({ path, changedAtUs }: DamagedFile): boolean =>
+    path.includes(id) || (changedAtUs >= from && changedAtUs <= to);
+  return check === "durability" || files.some(isOwn);
+}
+
 /** Only `files` is evidence of a missing sync, so no other remedy advises one. */
 export function remedyFor({ check, write }: Case, files: FilesFinding | undefined): string {
-  const { readings, attempts, id } = write;
+  const { readings } = write;
   if (check === "duplicates")
     return write.isRetried
       ? "Commit the request's key in the same transaction as its effects, and reply to a retry from that record."
       : "Work that a crash interrupts is repeated, so make it idempotent: give its effect a unique key, or commit it together with its mark as done.";
   if (readings.some((it) => isMiss(it) && isStalled(it.read)))
     return "A new write does not appear either, so check that the worker restarts, reconnects and takes over its old locks.";
-  const [from, to] = [attempts[0]?.invokedAt ?? 0, Math.max(...attempts.map(endedAtOf))];
-  const hasOwnFile = files?.files.some(
-    ({ path, changedAtUs }) => path.includes(id) || (changedAtUs >= from && changedAtUs <= to),
-  );
-  if (files !== undefined && (check === "durability" || hasOwnFile))
+  if (files !== undefined && isExplainedBy(files, { check, write }))
     return `${files.evidence} ${files.advice}`;
   const breaksRule = readings.some(
     ({ showing, answer }) => showing === "part" && answer && !meets(answer),
@@ -43,10 +51,12 @@ export function remedyFor({ check, write }: Case, files: FilesFinding | undefine
 
 /** Undefined if no line would settle the check. */
 export function allowFor(
-  check: Case["check"],
+  example: Case,
   all: readonly Case[],
   reads: readonly ReadDescription[],
+  files: FilesFinding | undefined,
 ): Story["allow"] {
+  const { check } = example;
   const own = all.filter((it) => it.check === check);
   const placesOf = (cases: readonly Case[], isWrong = isMiss): readonly string[] =>
     reads
@@ -59,20 +69,16 @@ export function allowFor(
       line: "# @allow duplicates",
       above: placesOf(own, ({ showing }) => showing === "more"),
     };
-  const losses = all.filter((it) => it.check !== "duplicates");
-  // A half-done write alone is a bug of its own, and no part of a loss that users may accept.
-  if (check !== (losses.some((it) => it.check === "durability") ? "durability" : undefined))
-    return undefined;
-  const missing = losses.flatMap(({ write }) =>
-    write.readings.filter(isMiss).map(({ read }) => read),
-  );
+  // A half-done write is a bug of its own, unless it comes from the loss that users may accept.
+  if (check === "atomicity" && !(files && isExplainedBy(files, example))) return undefined;
+  const missing = own.flatMap(({ write }) => write.readings.filter(isMiss).map(({ read }) => read));
   const keepsOldWrites = ({ controls }: ReadDescription): boolean =>
     controls?.proven?.some(meets) ?? true;
   const isOfCrashes = missing.every((read) => keepsOldWrites(read) && !isStalled(read));
-  if (!isOfCrashes || losses.some(({ ageMs }) => ageMs === undefined)) return undefined;
-  const line = allowLineFor(losses.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));
-  const isWhole = losses.every(({ write }) =>
+  if (!isOfCrashes || own.some(({ ageMs }) => ageMs === undefined)) return undefined;
+  const line = allowLineFor(own.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));
+  const isWhole = own.every(({ write }) =>
     write.readings.every(({ showing }) => showing === "absent"),
   );
-  return { line, above: isWhole ? ["the write"] : placesOf(losses) };
+  return line === undefined ? undefined : { line, above: isWhole ? ["the write"] : placesOf(own) };
 }

@@ -7,7 +7,7 @@ import type { QuotedExchange, Story, StoryRead } from "../../record/story.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { describeParts } from "../durability/atomicity.ts";
 import { type Case, casesOf } from "../durability/cases.ts";
-import { invariantVerdictOf } from "../durability/consistency.ts";
+import { breaksInvariant } from "../durability/consistency.ts";
 import { traceWrites } from "../durability/fates.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import { checkWrites } from "../durability/read-back.ts";
@@ -44,7 +44,7 @@ export function storiesOf(
     const { write, hit } = example;
     const { sent = [], reads: asked = [] } = quoted.get(write.id) ?? {};
     const others = own.filter((it) => it !== example);
-    const allow = allowFor(check, cases, reads);
+    const allow = allowFor(example, cases, reads, files);
     const wrong = write.readings.find(check === "duplicates" ? isSurplus : isMiss);
     const story: Story = {
       check,
@@ -65,7 +65,7 @@ export function storiesOf(
     };
     return story;
   });
-  const broken = reads.find((read) => invariantVerdictOf(read) === "fail");
+  const broken = reads.find(breaksInvariant);
   return broken && failed.includes("consistency") ? [...ofWrites, ofInvariant(broken)] : ofWrites;
 }
 

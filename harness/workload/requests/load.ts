@@ -243,7 +243,7 @@ export class RequestLoad {
       onProgress,
     });
     await readBack.run();
-    const exchanges = await quoteExamples(readBack, this.#reader);
+    const exchanges = await quoteExamples(readBack, this.#reader, this.#writer.failuresMs);
     const listKey = this.#isOneListing ? this.#listKey : undefined;
     if (!this.#isClosed) recordAnswers(slot, readBack, writes, { listKey, exchanges });
   }

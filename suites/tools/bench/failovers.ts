@@ -1,13 +1,15 @@
 /** What `--failovers` costs: the time of a further failover, and the growth of a long series. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { mean, median } from "simple-statistics";
+import { mean, median, sum } from "simple-statistics";
+import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { downtimeOf, type FailoverView, failoverViews } from "../../../reports/model/failovers.ts";
 import type { Bench } from "./bench.ts";
+import { releasedRoot } from "./released-build.ts";
 import { atMost, fact, figure, type Row } from "./row.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
@@ -30,10 +32,15 @@ interface Measured {
   readonly run: Cost;
   /** Of `faultline check` on its record. */
   readonly check: Cost;
+  /** Of its history, events and verdict. */
+  readonly recordBytes: number;
 }
 
-async function command(words: readonly string[]): Promise<Cost & { readonly stdout: string }> {
-  const bin = join(packageRoot(), "harness/cli/bin.js");
+async function command(
+  words: readonly string[],
+  root: string,
+): Promise<Cost & { readonly stdout: string }> {
+  const bin = join(root, "harness/cli/bin.js");
   const options = { reject: false, stdin: "ignore", timeout: TIMEOUT_MS } as const;
   const args = ["--import", REPORT_USAGE, bin, ...words, "--json"];
   const { stdout, stderr, durationMs } = await execa(process.execPath, args, options);
@@ -45,13 +52,18 @@ async function command(words: readonly string[]): Promise<Cost & { readonly stdo
   return { stdout, seconds: durationMs / 1_000, cpuSeconds, peakMB: usage.maxRSS / 1_000 };
 }
 
-async function measure(bench: Bench, flags: string): Promise<Measured> {
+async function measure(bench: Bench, flags: string, root = packageRoot()): Promise<Measured> {
   const out = mkdtempSync(join(tmpdir(), "faultline-failovers-"));
   bench.say(`failovers: ${flags}`);
   try {
-    const run = await command(["run", "level2/kill-active", ...flags.split(" "), "--out", out]);
-    const check = await command(["check", join(out, "runs/latest")]);
-    return { verdict: JSON.parse(run.stdout) as VerdictDocument, run, check };
+    const run = await command(
+      ["run", "level2/kill-active", ...flags.split(" "), "--out", out],
+      root,
+    );
+    const check = await command(["check", join(out, "runs/latest")], root);
+    const files = [RUN_FILES.history, RUN_FILES.events, RUN_FILES.verdict];
+    const recordBytes = sum(files.map((file) => statSync(join(out, "runs/latest", file)).size));
+    return { verdict: JSON.parse(run.stdout) as VerdictDocument, run, check, recordBytes };
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
@@ -83,6 +95,33 @@ export async function failovers(bench: Bench): Promise<readonly Row[]> {
     atMost("Runs that did not pass", failed.length, 0),
     ...(await growthRows(bench, "Simulated", "--bed sim")),
     ...(bench.isFull ? await growthRows(bench, "The guest book", GUEST_BOOK) : []),
+  ];
+}
+
+/** Stories and suspects must cost a passing series little time, and its record little space. */
+export async function seriesCost(bench: Bench): Promise<readonly Row[]> {
+  const release = await releasedRoot(bench.say, "6d5c1ea6");
+  // These runs may build the images. The second also has few writes.
+  await measure(bench, `${GUEST_BOOK} --rate 20`, release);
+  const few = await measure(bench, `${GUEST_BOOK} --rate 20`);
+  const line = `${GUEST_BOOK} --seed 1 --failovers ${SHORT}`;
+  const released = await measure(bench, line, release);
+  const current = await measure(bench, line);
+  const writes = current.verdict.operations.ok / few.verdict.operations.ok;
+  const failed = [few, released, current].filter(({ verdict }) => verdict.verdict !== "pass");
+  return [
+    fact(
+      `${SHORT} failovers in 0.11.0 and now, s`,
+      `${released.run.seconds.toFixed(1)}; ${current.run.seconds.toFixed(1)}`,
+    ),
+    atMost("Their time over that of 0.11.0", current.run.seconds / released.run.seconds, 1.1),
+    atMost(
+      `Growth of the record over that of the writes, at ${writes.toFixed(0)} times as many`,
+      current.recordBytes / few.recordBytes / writes,
+      1,
+    ),
+    ...aimRows([failoverViews(current.verdict)]),
+    atMost("Runs that did not pass", failed.length, 0),
   ];
 }
 

@@ -15,7 +15,7 @@ import { application, miniflux, stackRun } from "./application.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
-import { failovers } from "./failovers.ts";
+import { failovers, seriesCost } from "./failovers.ts";
 import {
   falseFailovers,
   lockstepFalseFailovers,
@@ -101,6 +101,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   application: { title: "The guest book after a crash, `compose`", measure: application },
   miniflux: { title: "Miniflux after a crash, `compose`", measure: miniflux },
   failovers: { title: "Repeated failovers, `compose` and `sim`", measure: failovers },
+  "series-cost": {
+    title: "A passing series against the last release, `compose`",
+    measure: seriesCost,
+  },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },

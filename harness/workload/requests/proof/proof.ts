@@ -32,7 +32,12 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   const later = cut === undefined ? first : await firstWrite(reader, readyMs);
   if (later === null) return;
   await Promise.all(all.map((inquiry) => learnUnwritten(inquiry, later)));
-  const write = await findWrite({ reader, inquiries: all }, later, readyMs);
+  const found = await findWrite({ reader, inquiries: all }, later, readyMs);
+  if (found === null) return;
+  // The first write may have created the index or table, which changes the reply for an unknown id.
+  const seeing = all.filter((inquiry) => inquiry.shows(found));
+  await Promise.all(seeing.map((inquiry) => learnUnwritten(inquiry, found)));
+  const write = await findWrite({ reader, inquiries: seeing }, found, readyMs);
   if (write === null) return;
   for (const { habits } of all.filter((inquiry) => !inquiry.shows(write)))
     habits.description = { ...habits.description, by: "invariant" };
@@ -108,7 +113,13 @@ async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
     : NO_WRITE;
   await inquiry.ask(write === undefined ? [] : [write]);
   if (write !== undefined && inquiry.last?.failure === null)
-    note(inquiry, { example: quote(inquiry.last, reader, write.id || undefined) });
+    note(inquiry, {
+      example: quote(
+        inquiry.last,
+        reader,
+        inquiry.answers.get(write.id)?.count ? write.id : undefined,
+      ),
+    });
 }
 
 /** Sends a write without its last request. Undefined unless it has several. */

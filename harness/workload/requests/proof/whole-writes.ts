@@ -29,6 +29,7 @@ export async function learnWhole(wait: Wait, first: Write): Promise<void> {
   const { reader, inquiries } = wait;
   const { application } = reader;
   if (inquiries.length === 0) return;
+  application.provenAtMs = reader.now();
   const sample = await writeSample(wait, first);
   await awaitShown(wait, sample);
   const changing = await awaitSteady(wait, sample);
@@ -51,7 +52,12 @@ export async function learnWhole(wait: Wait, first: Write): Promise<void> {
     const withId = answers.filter(({ count }) => count > 0);
     const whole = distinct(withId.length > 0 ? withId : answers);
     const isUnsteady = changing.includes(inquiry);
-    const proof = { ...description.proof, whole, ...(isUnsteady && { isUnsteady }) };
+    const proof = {
+      ...description.proof,
+      whole,
+      watchedMs: reader.now() - application.provenAtMs,
+      ...(isUnsteady && { isUnsteady }),
+    };
     habits.description = { ...description, proof };
     habits.sharesAddresses = new Set(shown.map((it) => inquiry.addressOf(it))).size < shown.length;
   }

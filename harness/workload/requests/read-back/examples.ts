@@ -1,4 +1,7 @@
 /** Quotes the exchanges of a few writes that are not whole, for the story of a failure. */
+import { allowedLossMsOf } from "../../../check/requests/allowances.ts";
+import { wholeRangeOf } from "../../../check/requests/showing.ts";
+import { partitionPoint } from "../../../check/shared/stats.ts";
 import type { RequestDetails } from "../../../record/request-details.ts";
 import type { QuotedExchange } from "../../../record/story.ts";
 import type { Write } from "../sending/application.ts";
@@ -13,12 +16,22 @@ const OF_A_KIND = 3;
 const EXAMPLES_MAX = 30;
 
 /**
- * The oldest writes of each kind, since an `@allow` may accept the younger ones. Each is read once
- * more, so that its quote is that of its last answer.
+ * The first writes of each kind. Each is read once more, so that its quote is that of its last answer.
+ * @param failuresMs when writes have failed, which tells how old a write was at the next outage
  */
-export async function quoteExamples(done: ReadBack, reader: Reader): Promise<Examples> {
+export async function quoteExamples(
+  done: ReadBack,
+  reader: Reader,
+  failuresMs: readonly number[],
+): Promise<Examples> {
   const byKind = new Map<string, Write[]>();
-  for (const write of done.unsettled().toSorted((left, right) => left.id - right.id)) {
+  const allowsLoss = allowedLossMsOf(reader.application.file.reads) !== undefined;
+  const ageOf = ({ atMs = Number.POSITIVE_INFINITY }: Write): number =>
+    (failuresMs[partitionPoint(failuresMs, (at) => at < atMs)] ?? Number.MAX_VALUE) - atMs;
+  // An `@allow` may accept the younger ones.
+  const order = (left: Write, right: Write): number =>
+    (allowsLoss && ageOf(right) - ageOf(left)) || left.id - right.id;
+  for (const write of done.unsettled().toSorted(order)) {
     const showings = done.readingsOf(write).map(({ showing }) => showing);
     const kind = [write.isOpen, ...showings].join();
     byKind.set(kind, [...(byKind.get(kind) ?? []), write].slice(0, OF_A_KIND));
@@ -27,12 +40,13 @@ export async function quoteExamples(done: ReadBack, reader: Reader): Promise<Exa
   for (const write of [...byKind.values()].flat().slice(0, EXAMPLES_MAX)) {
     const reads: QuotedExchange[] = [];
     for (const inquiry of done.inquiries.filter((it) => done.askedOf(it, [write]).length > 0)) {
+      const hasId = wholeRangeOf(inquiry.description).least > 0;
       const before = inquiry.answers.get(write.id);
       // A read without a reply would only time out again.
       if (reader.isClosed() || !before?.status) continue;
       await inquiry.ask([write]);
       if (!inquiry.last?.reply) inquiry.answers.set(write.id, before);
-      else reads.push(quote(inquiry.last, reader, write.id));
+      else reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
     }
     examples[write.id] = { sent: (write.log ?? []).map((it) => quote(it, reader)), reads };
   }

@@ -51,6 +51,8 @@ const EXPECTED_BY_CHANCE = 5;
 
 export class ReadBack {
   readonly inquiries: readonly Inquiry[];
+  /** Those that the read-back has sent itself. */
+  readonly newWrites: Write[] = [];
   readonly #setting: ReadBackSetting;
   readonly #writes: readonly Write[];
   readonly #tracing: readonly Inquiry[];
@@ -155,15 +157,23 @@ export class ReadBack {
       fresh.length > 0 ? reader.application.lessons.newest : 0,
     );
     const awaited = [...fresh, ...padding.slice(-1)];
+    const sentAt = reader.now();
+    this.newWrites.push(...fresh, ...padding);
     const isBehind = (inquiry: Inquiry, write: Write): boolean => {
       const { description, answers } = inquiry;
       const proven = description.proof?.isUnsteady ? [] : this.#controls.get(inquiry)?.proven;
       const least = Math.max(rangeOf(proven)?.least ?? 0, wholeRangeOf(description).least);
       return !inquiry.shows(write) || (answers.get(write.id)?.count ?? 0) < least;
     };
-    await drain({ reader, inquiries }, (inquiry) =>
-      awaited.filter((write) => inquiry.canAsk(write) && isBehind(inquiry, write)),
-    );
+    const pending: Pending = (inquiry) =>
+      awaited.filter((write) => inquiry.canAsk(write) && isBehind(inquiry, write));
+    const onWait = (): void => {
+      for (const inquiry of inquiries.filter((it) => pending(it).length > 0)) {
+        const { behindMs = 0 } = this.#controls.get(inquiry) ?? {};
+        this.#note(inquiry, { behindMs: Math.max(behindMs, reader.now() - sentAt) });
+      }
+    };
+    await drain({ reader, inquiries, onWait }, pending);
     // A page has its newest entries more often, and may show a random one too.
     const withSurplus: Pending = ({ answers, description }) =>
       fresh.filter(({ id }) => (answers.get(id)?.count ?? 0) > wholeRangeOf(description).most);
@@ -213,7 +223,6 @@ export class ReadBack {
       );
     const onWait = this.#progressOf(pending);
     const wait = { reader, inquiries: this.inquiries, patienceMs: drainMs, onWait };
-    const open = this.#writes.filter(({ isOpen }) => isOpen);
     const awaited = new Set<Write>();
     for (;;) {
       const added = this.inquiries.flatMap(pending).filter((write) => !awaited.has(write));
@@ -222,11 +231,21 @@ export class ReadBack {
       if (!(await drain(wait, pending))) break;
       if (added.every((write) => write === NO_WRITE)) return;
       if (!this.inquiries.flatMap(pending).includes(NO_WRITE)) awaited.delete(NO_WRITE);
-      // During the wait, a write that was absent may have appeared in part.
-      await askAll(this.#tracing, (inquiry) => this.askedOf(inquiry, open));
+      // A queue that has delivered one write may also have doubled another, or begun an open one.
+      await Promise.all(this.#tracing.map((inquiry) => this.#askAgain(inquiry)));
       await askAll(this.inquiries.filter(statesInvariant), () => [NO_WRITE]);
     }
     for (const inquiry of this.#tracing) this.#note(inquiry, { gaveUpMs: DRAINS_MAX * drainMs });
+  }
+
+  /** A read that fails now takes back no answer. */
+  async #askAgain(inquiry: Inquiry): Promise<void> {
+    const before = new Map(inquiry.answers);
+    if (!inquiry.hasDisplaced) await inquiry.ask(this.askedOf(inquiry));
+    for (const [id, answer] of before) {
+      const now = inquiry.answers.get(id) ?? answer;
+      if (showingOf(now, inquiry.description, true) === "error") inquiry.answers.set(id, answer);
+    }
   }
 
   #progressOf(pending: Pending): (leftMs: number) => void {

@@ -65,7 +65,9 @@ function answersOf(done: ReadBack): ReadonlyMap<string, Answers> {
     // An application that has lost a write may give its number to the next.
     const asked = done.askedOf(inquiry).toSorted((left, right) => left.id - right.id);
     const mayReuse = (read.by === "reply" || read.by === "step") && !habits.sharesAddresses;
-    const addressed = mayReuse ? asked.filter((write) => inquiry.canAsk(write)) : [];
+    const addressed = mayReuse
+      ? [...asked, ...done.newWrites].filter((write) => inquiry.canAsk(write))
+      : [];
     const owners = new Map(addressed.map((write) => [inquiry.addressOf(write), write]));
     for (const write of asked) {
       const answer = inquiry.answers.get(write.id);

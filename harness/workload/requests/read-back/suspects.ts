@@ -77,7 +77,8 @@ export class Suspects {
   }
 
   async #readBaseline(): Promise<void> {
-    const { provenWrites } = this.#reader.application;
+    const { provenWrites, provenAtMs } = this.#reader.application;
+    const watchedMs = this.#reader.now() - provenAtMs;
     this.#dueMs = this.#reader.now() + CONFIRM_MS;
     for (const inquiry of this.#inquiries) {
       const writes = isTracing(inquiry) ? provenWrites : [];
@@ -88,8 +89,9 @@ export class Suspects {
       const whole = distinct(inquiry.answersFor(writes));
       const [now, learnt] = [rangeOf(whole), wholeRangeOf(description)];
       const hasMoved = now !== undefined && (now.least > learnt.most || now.most < learnt.least);
-      if (hasMoved && writes.every((write) => inquiry.shows(write)))
-        habits.description = { ...description, proof: { ...description.proof, whole } };
+      if (writes.length === 0 || !writes.every((write) => inquiry.shows(write))) continue;
+      const proof = { whole, ...description.proof, ...(hasMoved && { whole }), watchedMs };
+      habits.description = { ...description, proof };
     }
   }
 
@@ -133,9 +135,12 @@ export class Suspects {
       (it) => statesInvariant(it) && !this.#restless.has(it),
     )) {
       await this.#ask(inquiry, [NO_WRITE]);
-      const { status, error } = inquiry.answers.get(NO_WRITE.id) ?? {};
+      const { status, error, found = [] } = inquiry.answers.get(NO_WRITE.id) ?? {};
       if (error !== undefined && Number(status) < 300 && status !== null)
-        findings.set(NO_WRITE, `the invariant of ${inquiry.read.name} does not hold (${error})`);
+        findings.set(
+          NO_WRITE,
+          `the invariant of ${inquiry.read.name} does not hold${found.length > 0 ? ` (found ${found.join(", ")})` : ""}`,
+        );
     }
     return findings;
   }

@@ -4,8 +4,9 @@
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addSecret, hideSecrets } from "../../../support/secrets.ts";
+import { addSecret, HIDDEN, hideSecrets } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
+import { isSecretName } from "../syntax/credentials.ts";
 import { objectionTo } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
@@ -42,6 +43,8 @@ export interface Exchange {
 export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
   /** It was not acknowledged. */
   readonly isOpen?: boolean;
+  /** When it was acknowledged. */
+  readonly atMs?: number;
   /** See `Submission`. */
   readonly log?: readonly Exchange[];
 }
@@ -81,6 +84,8 @@ export class Application {
   writesSent = 0;
   /** A write of several requests that the proof has sent without its last one. */
   cutWrite: Write | undefined;
+  /** When the first of `provenWrites` was found. */
+  provenAtMs = 0;
   /** Some writes that the proof has found whole. */
   provenWrites: readonly Write[] = [];
   readonly lessons: Lessons;
@@ -324,7 +329,11 @@ export class Application {
   #doubtAbout({ status, body }: HttpReply, id: number, picked: Values): string | undefined {
     if (!this.lessons.repeatsId || picked.size === 0) return undefined;
     if (idsIn([body, ...picked.values()].join(" ")).includes(id)) return undefined;
-    const keys = [...picked.values()].map((value) => JSON.stringify(value)).join(", ");
+    const keys = [...picked]
+      .map(([part, value]) =>
+        JSON.stringify("path" in part && isSecretName(part.path) ? HIDDEN : value),
+      )
+      .join(", ");
     return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
   }
 

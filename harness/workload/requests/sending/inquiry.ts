@@ -5,7 +5,6 @@
  */
 import { showsWrite, wholeRangeOf } from "../../../check/requests/showing.ts";
 import type { ReadAnswer, ReadDescription } from "../../../record/request-details.ts";
-import { FAILED_BODY_READ_MAX } from "../../history/reply-excerpt.ts";
 import { hasErrors, isSuccess, resultsOf } from "../syntax/expectations.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render, renderBytes } from "../syntax/variables.ts";
@@ -159,10 +158,7 @@ export class Inquiry {
     const isEmpty = isSuccess(reply.status) && !/[^\0]/.test(reply.body);
     if (failure === null) return { status: reply.status, holds, ...(isEmpty && { isEmpty }) };
     const found = valuesAgainstRules(exchange, this.#reader).map(([, value]) => value);
-    const said = cleaned(reply.body.slice(0, FAILED_BODY_READ_MAX), this.#reader).slice(
-      0,
-      BODY_MAX,
-    );
+    const said = cleaned(reply.body, this.#reader).slice(0, BODY_MAX);
     const isLikeAbsent = this.habits.absentReplies.some((samples) => likenessOf(...samples)(reply));
     return {
       status: reply.status,

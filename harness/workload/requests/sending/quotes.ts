@@ -14,9 +14,16 @@ const SHOWN_MAX = 400;
 /** A long reply is quoted from this many characters before the write's id. */
 const LEAD = 60;
 
-/** One line without secrets. It is not cut yet. */
-export function cleaned(text: string, reader: Reader): string {
-  return hideCredentials(reader.hideSecrets(text)).replace(/\s+/g, " ").trim();
+/** A reply may have megabytes. This much around the id is searched for credentials. */
+const SEARCHED_MAX = 16_000;
+
+/** One line without secrets. It is still far longer than a quote. */
+export function cleaned(text: string, reader: Reader, id?: number): string {
+  const whole = reader.hideSecrets(text);
+  const start = Math.max(0, (id === undefined ? 0 : whole.indexOf(`${id}`)) - SEARCHED_MAX / 2);
+  return hideCredentials(whole.slice(start, start + SEARCHED_MAX))
+    .replace(/\s+/g, " ")
+    .trim();
 }
 
 export function clipped(line: string): string {
@@ -35,6 +42,7 @@ function isSecret(part: Part): boolean {
 export function partsOf(
   { request, id, values, reply, failure }: Exchange,
   reader: Reader,
+  aroundId?: number,
 ): readonly [target: string, sent: string, status: string, received: string] {
   const isSetup = reader.application.file.setup.includes(request);
   const secrets = request.parts.filter(isSecret).map((part) => [part, HIDDEN] as const);
@@ -50,7 +58,9 @@ export function partsOf(
     clean(isSetup ? "" : render(request.body, id, masked)),
     clean(`${status ?? failure?.error}${location}`),
     // A crash may leave a file with its length, and only zeros in it.
-    isFile || /^\0+$/.test(text) ? describeBytes(bytes ?? Buffer.from(text)) : clean(text),
+    isFile || /^\0+$/.test(text)
+      ? describeBytes(bytes ?? Buffer.from(text))
+      : cleaned(text, reader, aroundId),
   ];
 }
 
@@ -74,7 +84,7 @@ export function valuesAgainstRules(
 /** @param id a long reply is quoted around it. Default: from its start */
 export function quote(exchange: Exchange, reader: Reader, id?: number): QuotedExchange {
   const { request, reply } = exchange;
-  const [target, sent, status, received] = partsOf(exchange, reader);
+  const [target, sent, status, received] = partsOf(exchange, reader, id);
   // The value that a rule tests may be beyond the end of the quote.
   const broken = received.length > LEAD ? valuesAgainstRules(exchange, reader) : [];
   const found = broken.map(([path, value]) => `(${path} is ${value})`);

@@ -41,6 +41,8 @@ interface Unacknowledged {
 
 export class Writer {
   readonly acknowledged: Write[] = [];
+  /** When each attempt that failed has ended. */
+  readonly failuresMs: number[] = [];
   readonly #setting: WriterSetting;
   readonly #unacknowledged = new Map<number, Unacknowledged>();
   /** The ids that wait for a retry, in order. A deferred one has the time of its next attempt. */
@@ -65,7 +67,8 @@ export class Writer {
 
   /** Sends a new write, or the rest of one that has failed. */
   async send(via: HttpSender, id: number): Promise<Ending> {
-    const { application } = this.#setting.reader;
+    const { reader } = this.#setting;
+    const { application } = reader;
     const earlier = this.#unacknowledged.get(id);
     const write = earlier ?? { submission: application.begin(id), retriesBesideService: 0 };
     const { submission } = write;
@@ -74,10 +77,11 @@ export class Writer {
     const { failure, picked, doubt } = exchange;
     if (failure === null) {
       this.#unacknowledged.delete(id);
-      this.acknowledged.push({ id, picked, doubt, log: submission.log });
+      this.acknowledged.push({ id, picked, doubt, log: submission.log, atMs: reader.now() });
       this.#setting.onAcknowledged();
       return { kind: "ok", value: null };
     }
+    this.failuresMs.push(reader.now());
     this.#setting.onFailed();
     const isRefused = earlier === undefined && failure.kind === "fail";
     const dueMs = exchange.request.flags.includes("retry")
@@ -112,12 +116,12 @@ export class Writer {
       this.#state = "outlasting";
       this.#startLanes();
       await Promise.all(this.#running);
-      const left = [...this.#unacknowledged.values()].filter((it) => it.deferredMs !== undefined);
-      if (left.length > 0)
-        onProgress(
-          `warning: the retries of ${counted(left.length, "write")} were never acknowledged. If a 409 means "already stored", add # @expect status 2xx 409`,
-        );
     }
+    const left = [...this.#unacknowledged.values()].filter((it) => it.deferredMs !== undefined);
+    if (left.length > 0)
+      onProgress(
+        `warning: the retries of ${counted(left.length, "write")} were never acknowledged. If a 409 means "already stored", add # @expect status 2xx 409`,
+      );
     this.close();
   }
 

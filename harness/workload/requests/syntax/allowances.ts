@@ -1,12 +1,11 @@
 /** Reads the `# @allow` lines of a `.http` request file: what its application does not promise. */
+import { LOSS_MAX_MS } from "../../../check/requests/allowances.ts";
 import type { ReadAllowances } from "../../../record/request-details.ts";
 import { readDurationWithUnit } from "../../../support/input/duration.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { Block } from "./syntax.ts";
 
 const EXAMPLES = "Write # @allow loss 30s or # @allow duplicates.";
-/** A run waits for this long before its first fault. */
-const LOSS_MAX_MS = 600_000;
 
 export function allowLinesOf({ directives }: Block): readonly Line[] {
   return directives.filter(({ name }) => name === "allow");

@@ -19,6 +19,12 @@ const FIELDS = [
   /<([\w:-]+)>([^<]+)/g,
 ];
 
+/** A number, a list or a value in single quotes, and the value of an HTML input or meta element. */
+const OTHER_FIELDS = [
+  /(?<![\w.-])([\w.-]+)["']?\s*:\s*(\d+|\[(?!secret\])[^\]]*\]|'[^']*')/g,
+  /name=["']([\w.[\]-]+)["'][^<>]*?\s(?:value|content)=["']([^"']+)/g,
+];
+
 /** Hiding such a word everywhere would garble logs, and so reveal it. */
 const COMMON = /^(true|false|null|none|admin|root|user|test|pass(word)?|secret|token)$/i;
 
@@ -42,7 +48,7 @@ export function isSecretName(name: string): boolean {
 export function hideCredentials(text: string): string {
   const hide = (field: string, name: string, value: string): string =>
     isSecretName(name) ? field.slice(0, -value.length) + HIDDEN : field;
-  return FIELDS.reduce((rest, pattern) => rest.replace(pattern, hide), text);
+  return [...FIELDS, ...OTHER_FIELDS].reduce((rest, pattern) => rest.replace(pattern, hide), text);
 }
 
 function textOf(template: Template): string {

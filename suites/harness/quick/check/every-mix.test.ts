@@ -75,8 +75,7 @@ function truth(books: Books, kind: string, ending: Ending): string[] {
   const rows = books.rows.get(books.victim)?.length ?? 0;
   const isAcknowledged = ending !== "cut off" && ending !== "5xx";
   if (!isAcknowledged && (kind === "reply" || (!hasOrder && rows === 0))) return [];
-  // A reply that has only a number is whole or not, and shows no copies.
-  const isDoubled = rows > books.size && kind !== "rule";
+  const isDoubled = rows > books.size;
   const isWhole = hasOrder && (rows === books.size || isDoubled);
   const missing = isAcknowledged ? "durability" : "atomicity";
   return [...(isWhole ? [] : [missing]), ...(isDoubled ? ["duplicates"] : [])];
@@ -120,7 +119,9 @@ async function mismatches(books: Books, kind: keyof typeof READS, endings: reado
       );
       const expected = truth(books, kind, ending);
       if (found.sort().join() !== expected.sort().join())
-        wrong.push(`${ending}, ${JSON.stringify(state)}: ${found} in place of ${expected}`);
+        wrong.push(
+          `${ending}, ${JSON.stringify(state)}: ${found.join()} in place of ${expected.join()}`,
+        );
     }
   }
   return wrong;

@@ -102,9 +102,31 @@ await t.test("a failure prints the line that settles it", async (t) => {
     const { durability, atomicity, duplicates } = await crashed(above(name, line), crash);
     t.notMatch([durability, atomicity, duplicates].join("\n"), /^(fail|unknown)/m);
   }
-  const halfDone = await crashed(ledgerFile(BY_ID), { interrupted: ["orders"] });
-  t.equal(halfDone.stories[0]?.allow, undefined, "but none for a write that is only half done");
+  const { stories } = await crashed(ledgerFile(BY_ID), { young: [], interrupted: ["orders"] });
+  t.same(
+    stories.map(({ allow }) => allow?.above),
+    [["the write"], undefined],
+    "but none for a half-done write",
+  );
+  t.equal(
+    (await crashed(ledgerFile(BY_ID), { old: [], waitMs: 700_000 })).stories[0]?.allow,
+    undefined,
+  );
 });
+
+await t.test(
+  "a retry that is acknowledged after the last fault is held to the promise",
+  async (t) => {
+    const shop = new Ledger();
+    const load = await proved(t, shop, ledgerFile(BY_ID, `# @retry\n${LOSS}`));
+    await load.write(1);
+    load.skip(60_000);
+    shop.next.push([[], null], [[], [201]]);
+    await load.write(1);
+    load.fault();
+    t.match(await load.judge(), { durability: /^fail/, stories: [{ allow: undefined }] });
+  },
+);
 
 await t.test("an @allow that cannot be honoured is refused with its line", async (t) => {
   for (const [text, message] of [

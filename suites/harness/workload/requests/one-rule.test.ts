@@ -1,7 +1,8 @@
 /** Reads that need an `@expect`, and replies that vary without a fault. Each has its control. */
 import t from "tap";
 import { checkHistory } from "../../../../harness/check/history/check-history.ts";
-import { allOperationsOf } from "../../../../harness/check/shared/operations.ts";
+import { readsOf } from "../../../../harness/check/requests/readings.ts";
+import { allOperationsOf, operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -123,7 +124,6 @@ await t.test("a task's page needs no id", async (t) => {
   const reused = await control.nextRun();
   await reused.write(1);
   tasks.items.delete(tasks.last());
-  await reused.write(1);
   t.match(await reused.judge(), { durability: /^unknown: .*got the same address/ });
   await t.rejects(proved(t, tasks.shop, WRITE + read("read", path), FAST), {
     code: "BAD_REQUESTS",
@@ -140,6 +140,26 @@ await t.test("a search that repeats its query needs no rule", async (t) => {
   await load.write(3);
   notes.items.set(notes.last(), false);
   t.match(await load.judge(), { lost: 1, durability: /^fail: 3 of 3/ });
+});
+
+await t.test("an index that the first write creates does not hide that echo", async (t) => {
+  let searches = 0;
+  const notes = store(
+    () => true,
+    (_, query): Reply => {
+      searches += 1;
+      return searches < 3
+        ? [404, "no such index"]
+        : [200, { query, hits: notes.items.get(query) ? [query] : [] }];
+    },
+  );
+  const load = await proved(t, notes.shop, WRITE + read("read", "search/{{id}}"), FAST);
+  notes.next.push({ value: false, reply: null });
+  await load.write(2);
+  const { atomicity, durability } = await load.judge();
+  t.match([atomicity, durability], [/^pass/, /^pass/]);
+  const described = readsOf(operationsOf(load.history.lines));
+  t.match(described, [{ proof: { unwritten: { status: 200, count: 1 } } }]);
 });
 
 await t.test("a deletion must last, and a write that was cut before it is no fault", async (t) => {
@@ -182,6 +202,25 @@ await t.test("a deletion must last, and a write that was cut before it is no fau
     });
 });
 
+await t.test("the number of what was deleted may go to another write", async (t) => {
+  const rows: string[] = [];
+  let dropsDelete = false;
+  const shop = shopWith(({ line, body }) => {
+    const [method, , number] = line.split(/ ?\//);
+    if (method === "POST") return [201, { number: rows.push(body) - 1 }];
+    if (method === "GET") return rows[Number(number)] ? [200, rows[Number(number)]] : [404];
+    return dropsDelete ? null : [200, rows.pop()];
+  });
+  const url = "items/{{write-a.response.body.$.number}}";
+  const file = `${WRITE.replace("write", "write-a")}### write-b\nDELETE http://cluster/${url}\n${read("read", url, "status 404")}`;
+  const load = await proved(t, shop, file, FAST);
+  await load.write(2);
+  dropsDelete = true;
+  await load.write(1);
+  dropsDelete = false;
+  t.match(await load.judge(), { durability: /^pass: 2 of 2/, atomicity: /^pass/ });
+});
+
 await t.test("an invariant must hold in the proof, and at rest", async (t) => {
   let audit = (): Reply => [200, { drift: 0 }];
   const ledger = store(
@@ -204,7 +243,11 @@ await t.test("an invariant must hold in the proof, and at rest", async (t) => {
     durability: /one read "read"$/,
   });
   t.match(await judged(() => [401]), { consistency: /^unknown: .*could not be read/ });
-  t.match(await judged(() => [500]), { consistency: /^fail/ });
+  t.match(await judged(() => [500]), {
+    consistency: /^fail: .*could not be read/,
+    stories: { length: 0 },
+  });
+  t.match(await judged(() => [409, { drift: 5 }]), { consistency: /^fail: .*no longer holds/ });
   const consistency = /^fail: the invariant \$\.drift == 0 of "read-audit" .*\{"drift":10\}$/;
   t.match(await judged(() => [200, { drift: 10 }]), { consistency, durability: /^pass/ });
   const refusal = { message: /^a\.http:9: the invariant .*\n> GET \S+\n< 200\n< \{"drift":10\}$/ };

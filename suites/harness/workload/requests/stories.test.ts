@@ -98,7 +98,16 @@ await t.test("each kind of finding has its own remedy, and none advises a sync",
 await t.test("no reporter and no record has a secret or live markup", async (t) => {
   const markup =
     "</code></failure><img src=x onerror=alert(1)>\u001b[2J\n::error::forged\n# Title ```";
-  const secrets = [PASSWORD, "token-of-the-login", "literal-password", "key-of-the-reply"];
+  const secrets = [
+    PASSWORD,
+    "token-of-the-login",
+    "literal-password",
+    "key-of-the-reply",
+    "987654321987",
+    "one-of-a-list",
+    "in-single-quotes",
+    "in-a-form",
+  ];
   const shop = new Ledger();
   const { handle } = shop;
   shop.handle = (request, usual) => {
@@ -110,12 +119,17 @@ await t.test("no reporter and no record has a secret or live markup", async (t) 
       ) ?? [];
     const reply = {
       apiKey: secrets[3],
+      token: Number(secrets[4]),
+      tokens: [secrets[5]],
       markup,
       echo: secrets.slice(0, 3),
       rows,
       padding: "x".repeat(100_000),
     };
-    return [status, `${markup} ${JSON.stringify(reply)}`];
+    return [
+      status,
+      `'pwd': '${secrets[6]}' <input name="csrf_token" value="${secrets[7]}"> ${markup} ${JSON.stringify(reply)}`,
+    ];
   };
   const query = "?a={{setup.response.body.$.token}}&b={{%$processEnv PASSWORD}}&c=<script>";
   const body = `{"password": "${secrets[2]}", "note": "<img src=x onerror=alert(1)>"}`;
