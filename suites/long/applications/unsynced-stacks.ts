@@ -19,7 +19,10 @@ export const UNSYNCED_STACKS = [
 /** Puts the line that a failure has printed where it says. */
 function withAllowance(file: string, { line, above }: NonNullable<Story["allow"]>): string {
   const names = above.map((place) => (place === "the write" ? "write" : place.split(" ")[0]));
-  return names.reduce((text: string, name) => text.replace(`# @name ${name}\n`, `$&${line}\n`), file);
+  return names.reduce(
+    (text: string, name) => text.replace(`# @name ${name}\n`, `$&${line}\n`),
+    file,
+  );
 }
 
 export async function failsUntilRemedied(t: Test, cwd: string, cause: RegExp): Promise<void> {
