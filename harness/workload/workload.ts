@@ -7,7 +7,6 @@
  * - A space is a group of places whose clients share keys.
  * - A seat is where one client connects, together with the recorder of its operations.
  */
-
 import type { KeyRead, Micros } from "../record/types.ts";
 import type { LoneCommand, ProbeStatus } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
@@ -182,9 +181,8 @@ export class RunningLoad implements Workload {
   }
 
   slowDown(): void {
-    const { warmsEmulator } = this.#options.spec;
     for (const { probe } of this.#probing)
-      probe.setPeriod(slowerPeriodUs(probe.status().periodUs, warmsEmulator));
+      probe.setPeriod(slowerPeriodUs(probe.status().periodUs, this.#options.spec.warmsEmulator));
   }
 
   crowd(isOn: boolean): void {
