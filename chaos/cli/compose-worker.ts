@@ -118,7 +118,7 @@ const calls: WorkerCalls<PointJob, PointResult> = {
   },
   measure(job) {
     const context = { env, signal, onProgress, startApplication };
-    return runPoint(job, RUN_FOLDER, context);
+    return runPoint(job, RUN_FOLDER, context, (result) => void caller.answer(result));
   },
   async open(options) {
     const open = await openCluster({ ...options, out: STATE, onProgress }, env, startApplication);

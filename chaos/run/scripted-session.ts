@@ -65,6 +65,12 @@ export class ScriptedSession extends RunSession {
     }
   }
 
+  /** For `afterChecks`. It is not stored, and a starved machine may yet excuse a failure. */
+  verdictSoFar(): VerdictDocument {
+    const { plan, record, unguardedRig: rig } = this;
+    return conclude({ ...this.#origin, plan, record, rig, failure: null });
+  }
+
   async #end(failure: unknown): Promise<VerdictDocument> {
     this.#isEnded = true;
     const { plan, record, unguardedRig: rig } = this;

@@ -40,7 +40,7 @@ import { siteFactsOf } from "./sites.ts";
 import { loadAnswersOf, summaryFactsOf, TONES } from "./summary.ts";
 import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";
-import { warningsOf } from "./warnings.ts";
+import { splitWarnings } from "./warnings.ts";
 
 function questionOf({ sweep }: Findings): string {
   const asked = askedRtt(sweep);
@@ -143,7 +143,7 @@ export function renderLimitsPage(findings: Findings): string {
   const needs = describeNeeds(findings);
   const afterFailover = describeAfterFailover(findings);
   const loss = siteLossOf(findings);
-  const warnings = warningsOf(findings);
+  const { shown: warnings, hidden } = warningsOnSheet(findings);
   const answers = summaryFactsOf(findings);
   const [partsHead, ...parts] = partsTableOf(findings);
   const partsTable = partsHead !== undefined && html`<section>${table(partsHead, parts)}</section>`;
@@ -152,8 +152,6 @@ export function renderLimitsPage(findings: Findings): string {
     value: `${value} ${detail}`,
     isDefault: false,
   }));
-  const hidden = warnings.slice(WARNINGS_MAX);
-  const more = hidden.length === 0 ? [] : [`${hidden.length} more in the details of report.html.`];
   const sheet = [
     header(
       isDirect ? headingOf(findings) : TITLE,
@@ -168,7 +166,7 @@ export function renderLimitsPage(findings: Findings): string {
     needs !== "" && html`<p>${needs}</p>`,
     !findings.recovery?.decision && sweep.recording !== undefined && recoveryOf(findings),
     loads.length > 0 && html`<p class="assumptions">${loads.map(assumption)}</p>`,
-    warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
+    warnings.length > 0 && list(warnings, "callout unknown"),
     html`<div class="beside">${partsTable}${sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate)}</div>`,
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
     section(
@@ -180,6 +178,14 @@ export function renderLimitsPage(findings: Findings): string {
       html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
   ];
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
+}
+
+function warningsOnSheet(findings: Findings): Record<"shown" | "hidden", readonly string[]> {
+  const { own, elsewhere } = splitWarnings(findings);
+  const hidden = [...own.slice(WARNINGS_MAX), ...elsewhere];
+  const subject = own.length > WARNINGS_MAX ? "More warnings" : "Warnings about other distances";
+  const more = `${subject}: ${hidden.length}, below under "All measurements".`;
+  return { shown: [...own.slice(0, WARNINGS_MAX), ...(hidden.length > 0 ? [more] : [])], hidden };
 }
 
 function recoveryOf(findings: Findings): Content {

@@ -22,7 +22,7 @@ import { describeBoot } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
 import { loadAnswersOf, sideAnswersOf, summaryFactsOf } from "./summary.ts";
 import { bedSourceOf, subjectOf } from "./sweep.ts";
-import { warningsOf } from "./warnings.ts";
+import { splitWarnings, warningsOf } from "./warnings.ts";
 
 const TEXT_WIDTH_MIN = 20;
 /** The command within 80 columns, in a form that a shell still takes. */
@@ -67,7 +67,9 @@ export function renderLimits(
     (needsFlushTime(findings) ? `${gap}${FIO_LINES}\n${gap}` : "") +
     footer;
   if (isVerbose) return compose(costs, [partsOf(rows), ...detailsOf(findings, screen)], "\n");
-  const warnings = warningsOf(findings);
+  const { own, elsewhere } = splitWarnings(findings);
+  const aside = `Warnings about other distances: ${elsewhere.length}. See the page, or add --verbose.`;
+  const warnings = elsewhere.length === 0 ? own : [...own, aside];
   const facts = [...recoveryFactsOf(findings), ...sideAnswersOf(findings)];
   const ofLoad = loadAnswersOf(findings);
   let shown = {
@@ -80,7 +82,8 @@ export function renderLimits(
     facts,
   };
   const render = (): string => {
-    const hidden = warnings.length - shown.warnings;
+    const isCut = shown.warnings < warnings.length;
+    const hidden = isCut ? own.length + elsewhere.length - shown.warnings : 0;
     const more =
       hidden === 0 ? [] : [`Warnings not shown: ${hidden}. See the page, or add --verbose.`];
     const yellow = [...warnings.slice(0, shown.warnings), ...more].map((warning) =>

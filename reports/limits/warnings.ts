@@ -24,8 +24,11 @@ const LIGHTENED =
   "Only the simulator ran this load. Real processes counted round trips and lost a site with one client.";
 const CHECKPOINTED = "Level 3 was checkpointing, not lockstep: each reply waited for a checkpoint.";
 
-/** Failed safety checks come first. */
-export function warningsOf(findings: Findings): readonly string[] {
+/** Failed safety checks come first, and are those of every point. */
+export function warningsOf(
+  findings: Findings,
+  isWanted: (point: Point) => boolean = () => true,
+): readonly string[] {
   const { sweep, curves } = findings;
   const planned = sweep.levels.length * sweep.rttsMs.length;
   const done = sweep.measurements.filter((point) => sweep.rttsMs.includes(point.setRttMs)).length;
@@ -42,7 +45,7 @@ export function warningsOf(findings: Findings): readonly string[] {
     ...curves.flatMap((curve) => [
       ...new Set(
         (curve.byPlacement ?? [curve]).flatMap((own) =>
-          own.points.flatMap((point) => ofPoint(point, own, findings)),
+          own.points.filter(isWanted).flatMap((point) => ofPoint(point, own, findings)),
         ),
       ),
       ...new Set(endsOf(curve).flatMap((end) => ofCurve(end, findings))),
@@ -55,6 +58,17 @@ export function warningsOf(findings: Findings): readonly string[] {
     ...(sweep.cautions ?? []),
     ...(sweep.given === "distance" && mayLoseYes(findings) ? [OPTIMISTIC] : []),
   ];
+}
+
+/** Sets apart the warnings that concern only other distances than the one that was asked about. */
+export function splitWarnings(
+  findings: Findings,
+): Readonly<Record<"own" | "elsewhere", readonly string[]>> {
+  const rttMs = askedRtt(findings.sweep);
+  const all = warningsOf(findings);
+  if (rttMs === null) return { own: all, elsewhere: [] };
+  const asked = warningsOf(findings, ({ setRttMs }) => setRttMs === rttMs);
+  return { own: asked, elsewhere: all.filter((warning) => !asked.includes(warning)) };
 }
 
 /** Whether a link with twice the round trip could change the answer. It cannot turn a no. */

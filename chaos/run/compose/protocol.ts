@@ -77,10 +77,12 @@ export interface Update {
   readonly proofs: readonly Proof[];
 }
 
-export interface CallerCalls {
+export interface CallerCalls<PointResult = unknown> {
   progress(line: string): void;
   /** Starts the application, if there are requests, once the protected service serves. */
   startApplication(): Promise<FieldsOf<"application"> | null>;
   /** Returns whether the condition that the caller waits for now holds. */
   update(update: Update): boolean;
+  /** A result of `measure` that already answers its question. The measurement goes on. */
+  answer(result: PointResult): void;
 }

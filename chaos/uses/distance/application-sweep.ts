@@ -2,9 +2,10 @@
 
 import { join } from "node:path";
 import { applicationSiteOf } from "../../../harness/guests/compose/project/application.ts";
+import type { SiteName } from "../../../harness/rig/rig.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { saveSweep } from "./folder.ts";
-import type { PointJob } from "./measurement/run-point.ts";
+import type { PointJob, PointResult } from "./measurement/run-point.ts";
 import { runPointInCompose, type SweepRun } from "./point-runner.ts";
 import { specOf } from "./sweeper.ts";
 
@@ -25,19 +26,32 @@ export async function sweepApplication(sweep: Sweep, run: SweepRun): Promise<voi
   };
   const runDir = join(run.folder, "points", "application");
   sweep.application = { site, series: [] };
-  const {
-    measurement: checks,
-    series = [],
-    proxy,
-  } = await runPointInCompose(job, runDir, run, () => 0);
+  const take = (result: PointResult): void => {
+    Object.assign(sweep, partsOf(result, site));
+    saveSweep(run.folder, sweep);
+  };
+  const onAnswer = (result: PointResult): void => {
+    take(result);
+    run.onAnswer(sweep);
+  };
+  const result = await runPointInCompose(job, runDir, run, () => 0, onAnswer);
+  take(result);
+  if (result.measurement.violations.length > 0) run.onFailed(runDir, job.replay);
+}
+
+/** The first point also carries the checks of the failover. */
+function partsOf(
+  { measurement: checks, series = [], proxy }: PointResult,
+  site: SiteName,
+): Pick<Sweep, "measurements" | "stretchMeasurements" | "application" | "proxy"> {
   const [writes, ...others] = series;
   const [first = checks, ...rest] = writes?.measurements ?? [];
   const { violations, lostWrites, divergentBlocks, incomplete, isUnchecked, overload } = checks;
   const stopped = incomplete !== null && { incomplete, isUnchecked, overload };
-  sweep.measurements = [{ ...first, violations, lostWrites, divergentBlocks, ...stopped }, ...rest];
-  sweep.stretchMeasurements = writes?.stretchMeasurements;
-  sweep.application = { site, series: others };
-  sweep.proxy = proxy;
-  saveSweep(run.folder, sweep);
-  if (violations.length > 0) run.onFailed(runDir, job.replay);
+  return {
+    measurements: [{ ...first, violations, lostWrites, divergentBlocks, ...stopped }, ...rest],
+    stretchMeasurements: writes?.stretchMeasurements,
+    application: { site, series: others },
+    proxy,
+  };
 }

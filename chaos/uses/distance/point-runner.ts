@@ -142,16 +142,24 @@ export class PointRunner {
   }
 }
 
-/** @param excuse takes the start-up time, and returns how much of it extends the deadline */
+/**
+ * @param excuse takes the start-up time, and returns how much of it extends the deadline
+ * @param answer gets an application's result at the asked distance, before its limit is tried
+ */
 export async function runPointInCompose(
   job: PointJob,
   runDir: string,
   context: Context,
   excuse: (startMs: number) => number,
+  answer: (result: PointResult) => void = () => undefined,
 ): Promise<PointResult> {
   const began = Date.now();
   const workload = job.placements && job.workload?.name;
-  const session = await startSession<PointJob, PointResult>(job.spec, { ...context, workload });
+  const session = await startSession<PointJob, PointResult>(job.spec, {
+    ...context,
+    workload,
+    answer,
+  });
   let result: PointResult | undefined;
   try {
     const excusedMs = excuse(Date.now() - began);

@@ -4,9 +4,10 @@ import type { Curve } from "../../../reports/limits/curves.ts";
 import { faultline } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook } from "../../support/protected-stack.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const options = { skip, timeout: 600_000 };
-t.setTimeout(options.timeout);
+t.setTimeout(2 * options.timeout);
 
 const LINE = "limits --guest ./compose.yml#db --workload ./requests.http --json";
 /** One round trip leaves a slow machine ample room, and two alone miss the objective. */
@@ -41,3 +42,19 @@ await t.test("its round trips are counted, and its limit is tried", options, asy
     "a link of at least that length got a yes",
   );
 });
+
+await fullSizeTest(
+  "the answer precedes the search in both placements",
+  { ...options },
+  async (t) => {
+    const question = `--rtt ${RTT_MS}ms --objective requestp50<100ms`;
+    const running = faultline(`${LINE.replace(" --json", "")} ${question}`, copyOfGuestbook(t));
+    const { exitCode, stdout, stderr } = await running.ended;
+    t.equal(exitCode, 0, "exit status", { stdout, stderr });
+    const answer = "130 ms round trip: no (no beside the database, no after a failover)";
+    t.equal(stdout.split(answer).length, 2, "it is printed once", { stdout });
+    t.match(await running.prints(/.*?trying a round trip/s), answer);
+    const [, beside, far] = /^limit +([\d.]+) ms.*? ([\d.]+) ms/m.exec(stdout) ?? [];
+    t.ok(Number(beside) > 1.5 * Number(far), `limits of ${beside} and ${far} ms`, { stdout });
+  },
+);

@@ -11,6 +11,7 @@ import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { accuracy } from "./accuracy/accuracy.ts";
 import { capacity } from "./accuracy/capacity.ts";
 import { database } from "./accuracy/database.ts";
+import { answerTime } from "./answer.ts";
 import { application, miniflux, stackRun } from "./application.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
@@ -107,6 +108,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
+  answer: { title: "The distance guide's answer, `compose`", measure: answerTime },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },
   database: { title: "The default answer against PostgreSQL on the mirror", measure: database },

@@ -7,6 +7,7 @@ import {
   applicationSiteOf,
   limitsOfApplication,
 } from "../../../../harness/guests/compose/project/application.ts";
+import type { VerdictDocument } from "../../../../harness/record/types.ts";
 import { has, type LinkDelay } from "../../../../harness/rig/rig.ts";
 import { assumedDistance } from "../../../../harness/rig/sites.ts";
 import type { Measurement, RequestSeries } from "../../../../reports/limits/sweep.ts";
@@ -54,15 +55,23 @@ export const TRIES_MAX = 8;
 /** This machine has stalled a host, so that a placement could not be measured. */
 class Stalled extends Incomplete {}
 
+export interface PlacementsResult {
+  /** Gets the results of the failover. */
+  readonly measurement: Measurement;
+  /** Gets each series as it begins. */
+  readonly series: RequestSeries[];
+}
+
 /**
- * Runs the experiment and ends its session.
- * @param checks gets the results of the failover
+ * Runs the experiment and ends its session. One distance is answered before any limit is tried.
+ * After that, only a failed safety check changes the results of the failover.
  */
 export async function measurePlacements(
   experiment: Experiment,
   job: PlacementsJob,
-  checks: Measurement,
-): Promise<readonly RequestSeries[]> {
+  { measurement: checks, series }: PlacementsResult,
+  onAnswer: () => void,
+): Promise<void> {
   const { session, onStep, objectives = [] } = experiment;
   await session.untilRedundant();
   const requests = await openApplication(experiment);
@@ -71,38 +80,62 @@ export async function measurePlacements(
     samplingEndsAt: job.allowedMs && Date.now() + job.allowedMs,
     firstLook: Math.max(FIRST_LOOK, ...objectives.map(({ metric }) => samplesNeeded(metric))),
   };
-  const series: RequestSeries[] = [];
-  const unlessIncomplete = (work: Promise<unknown>): Promise<boolean> =>
-    work.then(
-      () => true,
-      (error: unknown) => {
-        if (!(error instanceof Incomplete)) throw error;
-        if (error instanceof Stalled && checks.incomplete === null)
-          checks.overload = ["a host stalled"];
-        checks.incomplete ??= error.message;
-        return false;
-      },
-    );
+  const isAsked = job.rttsMs.length === 1;
+  /** The last placement comes first, since the guest is still there. */
+  const searches: (() => Promise<void>)[] = [];
   const place = (part: Experiment, isAfterFailover: boolean): Promise<boolean> =>
-    unlessIncomplete(measurePlacement(part, { ...job, requests, isAfterFailover }, series));
+    unlessIncomplete(checks, async () => {
+      const placement = { ...job, requests, isAfterFailover };
+      const measured = await measurePlacement(part, placement, series);
+      if (isAsked) searches.unshift(() => tryLimit(whole, placement, measured));
+      else await tryLimit(part, placement, measured);
+    });
   await applyFlushTimes(experiment);
   await place(within(whole, SHARES.beside), false);
   onStep?.("crashing the active host, then checking the data");
   const site = applicationSiteOf(session.plan.topology);
-  const hasMoved = await unlessIncomplete(
+  const hasMoved = await unlessIncomplete(checks, () =>
     impaired(experiment, async () => {
       await restorePlacement(experiment, false);
       await loseActiveSite(session, "restart-host", site);
     }),
   );
+  /** Gets the final verdict. */
+  let last = checks;
   const run = await session.judge("redundant", async () => {
-    if (hasMoved) await place(whole, true);
+    if (!hasMoved) return;
+    await place(whole, true);
+    const soFar = isAsked ? session.verdictSoFar() : undefined;
+    // Any other result leaves no limit to try.
+    if (soFar?.checks.every(({ verdict }) => verdict === "pass") !== true) return;
+    addChecks(checks, soFar, experiment);
+    last = emptyPoint(experiment);
+    onAnswer();
+    for (const search of searches) await search();
   });
+  addChecks(last, run, experiment);
+  checks.violations = last.violations;
+}
+
+/** Returns whether the work was completed, and otherwise notes in `checks` why not. */
+async function unlessIncomplete(checks: Measurement, work: () => Promise<void>): Promise<boolean> {
+  try {
+    await work();
+    return true;
+  } catch (error: unknown) {
+    if (!(error instanceof Incomplete)) throw error;
+    if (error instanceof Stalled && checks.incomplete === null)
+      checks.overload = ["a host stalled"];
+    checks.incomplete ??= error.message;
+    return false;
+  }
+}
+
+function addChecks(checks: Measurement, run: VerdictDocument, { session }: Experiment): void {
   addFigures(checks, run, session, 0);
   if (run.starved !== undefined) checks.overload.push(run.starved);
   // The timeouts were chosen for the count's long links, so this is not the user's downtime.
   checks.downtimeMs = null;
-  return series;
 }
 
 /** The same with this share of the remaining time. */
@@ -122,7 +155,7 @@ async function measurePlacement(
   experiment: Experiment,
   placement: Placement,
   all: RequestSeries[],
-): Promise<void> {
+): Promise<readonly Measured[]> {
   const { requests, isAfterFailover } = placement;
   const where = isAfterFailover ? "after the failover" : "beside the database";
   const measured: Measured[] = [];
@@ -137,8 +170,7 @@ async function measurePlacement(
     await measureSeries(own, placement, source, series);
     measured.push({ source, points: series.measurements, onStep });
   }
-  if (placement.stretch === undefined && experiment.basis?.isEmulated !== true)
-    await tryLimit(experiment, placement, measured);
+  return measured;
 }
 
 interface Measured extends Pick<Experiment, "onStep"> {
@@ -162,7 +194,8 @@ async function tryLimit(
   measured: readonly Measured[],
 ): Promise<void> {
   const { session, basis, objectives = [], samplingEndsAt = Infinity } = experiment;
-  const { rttsMs, isAfterFailover } = placement;
+  const { rttsMs, stretch, isAfterFailover } = placement;
+  if (stretch !== undefined || basis?.isEmulated === true) return;
   const requests = measured.map(({ points }) => points);
   // The limit after a failover is the nearer one, so only that is looked for beyond the question.
   const canExceed = isAfterFailover && rttsMs.length === 1;
@@ -191,6 +224,7 @@ async function tryLimit(
       isTriedLimit: true,
     };
     try {
+      await enterPlacement(experiment, source, isAfterFailover);
       points.push(await pointAt(own, source, known));
     } catch (error: unknown) {
       // The answer stands without its limit.
@@ -201,7 +235,7 @@ async function tryLimit(
 }
 
 /**
- * Moves the guest back if a stall has caused a takeover, and returns whether it did.
+ * Moves the guest to the placement's site, as after a stall, and returns whether it had to.
  * @throws Stalled if the guest stays at the wrong site
  */
 async function restorePlacement(
@@ -227,6 +261,16 @@ async function restorePlacement(
   throw new Stalled("the guest changed its site without a fault");
 }
 
+async function enterPlacement(
+  experiment: Experiment,
+  source: RequestSource,
+  isAfterFailover: boolean,
+): Promise<void> {
+  const { startMs } = limitsOfApplication(experiment.session.plan.topology.options);
+  if (await restorePlacement(experiment, isAfterFailover))
+    await warmUp(experiment, source, startMs);
+}
+
 /** @throws Stalled after a second stall */
 async function undisturbed<Result>(
   experiment: Experiment,
@@ -234,14 +278,9 @@ async function undisturbed<Result>(
   isAfterFailover: boolean,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const result = await unlessStalled(experiment, work, async () => {
-    if (await restorePlacement(experiment, isAfterFailover))
-      await warmUp(
-        experiment,
-        source,
-        limitsOfApplication(experiment.session.plan.topology.options).startMs,
-      );
-  });
+  const result = await unlessStalled(experiment, work, () =>
+    enterPlacement(experiment, source, isAfterFailover),
+  );
   if (result === null) throw new Stalled("the pair twice lost its redundancy without a fault");
   return result;
 }

@@ -77,11 +77,15 @@ const LONG_LINK_MS = 100;
 /** What follows the latency phases takes at most this long on an idle machine, without start-ups. */
 const CLOSING_MS = { real: 20_000, simulated: 3_000 } as const;
 
-/** @throws HarnessError LEFTOVERS */
+/**
+ * @param onAnswer gets an application's result at the asked distance, before its limit is tried
+ * @throws HarnessError LEFTOVERS
+ */
 export async function runPoint(
   job: PointJob,
   runDir: string,
   context: Context,
+  onAnswer?: (result: PointResult) => void,
 ): Promise<PointResult> {
   makeFolder(runDir);
   const { placements } = job;
@@ -118,8 +122,9 @@ export async function runPoint(
   try {
     const { rig, isRealTime } = started;
     if (placements !== undefined) {
-      const series = await measurePlacements(experiment, placements, measurement);
-      return { measurement, series, proxy: rig.proxy };
+      const result = { measurement, series: [], proxy: rig.proxy };
+      await measurePlacements(experiment, placements, result, () => onAnswer?.(result));
+      return result;
     }
     await measurePoint(experiment, measurement);
     if (measurement.violations.length > 0 && !isRealTime && has(rig, "disks"))

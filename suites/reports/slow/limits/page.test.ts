@@ -51,3 +51,17 @@ await t.test("the answer for one distance prints on one sheet", NEEDS_BROWSER, a
     t.equal(pdf.match(/\/Type \/Page\b/g)?.length, 1, format);
   }
 });
+
+await t.test("an application's table keeps its columns on a phone", NEEDS_BROWSER, async (t) => {
+  const dir = t.testdir(unpacked("bbc9cac5/application-sweep"));
+  await commandHere(dir, "limits", "--from", ".");
+  const browser = await launchBrowser();
+  t.teardown(() => browser.close());
+  const file = join(dir, ".faultline/limits/latest/report.html");
+  const { page } = await openFile(browser, file, { viewport: { width: 390, height: 800 } });
+  const cells = await page.locator(".beside tr > :last-child").all();
+  const boxes = await Promise.all(cells.map((cell) => cell.boundingBox()));
+  t.equal(boxes.length, 5);
+  t.equal(new Set(boxes.map((box) => box?.x)).size, 1, "the last column has one left edge");
+  t.ok(boxes.every((box) => box !== null && box.x + box.width <= 390));
+});

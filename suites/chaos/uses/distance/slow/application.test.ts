@@ -9,7 +9,9 @@ import {
 import { objectivesOf } from "../../../../../chaos/uses/distance/question/settings.ts";
 import { partsTableOf } from "../../../../../reports/limits/cost.ts";
 import { answerOf, reasonsOf } from "../../../../../reports/limits/direct-answer.ts";
+import { renderLimitsPage } from "../../../../../reports/limits/page.ts";
 import type { RequestSeries, Sweep } from "../../../../../reports/limits/sweep.ts";
+import { renderLimits } from "../../../../../reports/limits/text.ts";
 import { MEASURED, point, sweepOf } from "../../../../reports/slow/limits/support.ts";
 
 const OWN_MS = 20;
@@ -191,4 +193,25 @@ await t.test("what an application's cluster does not measure is refused", async 
   t.doesNotThrow(() => requireApplicationQuestion({}, requests));
   t.throws(() => requireApplicationQuestion({}, objectivesOf(["downtime < 5s"])), /faultline run/);
   t.throws(() => requireApplicationQuestion({ dataSize: "1TB" }, requests), /--data-size/);
+});
+
+await t.test("warnings about other distances than the asked one take one line", async (t) => {
+  const sweep = { ...applicationAt([5, 8, 9]), rttsMs: [5] };
+  const [asked, ...tried] = sweep.application?.series[1]?.measurements ?? [];
+  for (const point of tried) point.falseFailovers = 1;
+  const shown = () => {
+    const findings = judged(sweep, "request p95 < 200ms");
+    const screen = { width: 80, colour: false, isTty: false };
+    const text = renderLimits(findings, screen, { isVerbose: false, footer: "" });
+    const [sheet = "", details] = renderLimitsPage(findings).split("<details>");
+    return { text, sheet, details };
+  };
+  const { text, sheet, details } = shown();
+  for (const part of [text, sheet]) {
+    t.match(part, "Warnings about other distances: 2");
+    t.notMatch(part, /\d ms round trip after a failover lost protection/);
+  }
+  t.match(details, /8 ms round trip after a failover lost protection.*9 ms round trip/s);
+  Object.assign(asked ?? {}, { falseFailovers: 1 });
+  t.match(shown().sheet, "5 ms round trip after a failover lost protection");
 });
