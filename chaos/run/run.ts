@@ -63,6 +63,11 @@ export interface RunOptions {
   readonly onFinding?: ((line: string) => void) | undefined;
   /** Ends the run early: the bed is torn down, the record is kept, the verdict is `unknown`. */
   readonly signal?: AbortSignal;
+  /**
+   * Takes the removal of an interrupted run's containers, and must await it. A CI runner kills the
+   * process seconds after its signal, so the reports must not wait for Docker.
+   */
+  readonly deferRemoval?: ((removal: Promise<unknown>) => void) | undefined;
 }
 
 /** The state of a failed run when its cluster is handed over. */

@@ -21,8 +21,10 @@ import type { LeftBehind } from "../../run/run.ts";
 import { reportingFullDisk } from "../../uses/ci/reporters.ts";
 import { isCampaign, type RunFlags, readRequest } from "../../uses/ci/run-request.ts";
 import { type RunContext, type RunResults, runScenarios } from "../../uses/ci/run-scenarios.ts";
+import type { Place } from "../../uses/ci/types.ts";
 import { renderCluster, statusPrinter } from "../cluster/cluster-text.ts";
 import { placeOf } from "../cluster/place.ts";
+import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
@@ -50,8 +52,24 @@ const PROGRESS_EVERY = { tty: 2_000, log: 30_000 } as const;
  */
 export async function runCommand(
   patterns: readonly string[],
-  { verbose, ...typed }: RunFlags & Typed,
+  flags: RunFlags & Typed,
   shell: Shell,
+): Promise<number> {
+  const removals: Promise<unknown>[] = [];
+  const deferRemoval = (removal: Promise<unknown>): void => {
+    removals.push(removal.catch((error: unknown) => reportFailure(error, shell)));
+  };
+  try {
+    return await runAndPublish(patterns, flags, { ...shell, deferRemoval });
+  } finally {
+    await Promise.all(removals);
+  }
+}
+
+async function runAndPublish(
+  patterns: readonly string[],
+  { verbose, ...typed }: RunFlags & Typed,
+  shell: Shell & Place,
 ): Promise<number> {
   const options = { ...typed, ...seedsOf(typed), queue: queueOf(typed, shell) };
   const { json, out, command = "run" } = options;

@@ -42,6 +42,7 @@ import {
   levelOf,
 } from "../../../harness/guests/compose/read/members.ts";
 import { composeOfRun } from "../../../harness/guests/compose/read/source.ts";
+import { ACCELERATOR } from "../../../harness/guests/image/accelerator.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
 import { notesOnVmOptions } from "../../../harness/guests/service/in-vm.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
@@ -49,10 +50,11 @@ import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
+import type { RunOptions } from "../run.ts";
 import { Application } from "./application.ts";
 import { startContainers } from "./cluster-containers.ts";
 
-export interface ProjectContext {
+export interface ProjectContext extends Pick<RunOptions, "deferRemoval"> {
   readonly env: Env;
   readonly onProgress: (line: string) => void;
   readonly signal?: AbortSignal | undefined;
@@ -138,13 +140,16 @@ export async function deploy(spec: ClusterSpec, context: ProjectContext): Promis
 
 async function inProject<Source extends Origin>(
   origin: Source,
-  { env, signal, onProgress }: ProjectContext,
+  context: ProjectContext,
   start: (project: RunProject<Source>) => Promise<Deployed>,
 ): Promise<Deployed> {
+  const { env, signal, onProgress } = context;
   for (const name of await removeAbandoned(env))
     onProgress(`removed ${name}, which an earlier run had left`);
   signal?.throwIfAborted();
-  const project = new RunProject(origin, withRunVariables(env));
+  // Any value opens /dev/kvm to the hosts' containers, and the emulator needs none.
+  const accelerator = env[ACCELERATOR] === "emulator" ? "" : env[ACCELERATOR];
+  const project = new RunProject(origin, { ...withRunVariables(env), [ACCELERATOR]: accelerator });
   // The removal also ends the command that is running.
   const interrupt = (): void => void project.remove();
   signal?.addEventListener("abort", interrupt);
@@ -153,11 +158,19 @@ async function inProject<Source extends Origin>(
     signal?.throwIfAborted();
     return started;
   } catch (error: unknown) {
-    await project.remove();
+    await awaitRemoval(project.remove(), context);
     throw error;
   } finally {
     signal?.removeEventListener("abort", interrupt);
   }
+}
+
+export async function awaitRemoval(
+  removal: Promise<unknown>,
+  { signal, deferRemoval }: ProjectContext,
+): Promise<void> {
+  if (signal?.aborted === true && deferRemoval !== undefined) deferRemoval(removal);
+  else await removal;
 }
 
 export function clusterServicesOf(spec: ClusterSpec): readonly string[] {

@@ -49,6 +49,7 @@ async function runOnce(
       env,
       onProgress,
       signal,
+      deferRemoval: options.deferRemoval,
       workload: plan.workload.name,
     });
     try {

@@ -22,6 +22,7 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { watchExits } from "./cluster-containers.ts";
 import {
+  awaitRemoval,
   clusterServicesOf,
   type Deployed,
   deploy,
@@ -49,9 +50,10 @@ export interface Session<Calls extends object = WorkerCalls> {
 /** @throws HarnessError NO_DOCKER, COMPOSE_FAILED; nothing is then left behind */
 export async function startSession<Job = never, Result = unknown>(
   spec: ClusterSpec,
-  context: ProjectContext & Partial<Pick<CallerCalls, "update">>,
+  context: ProjectContext & Partial<Pick<CallerCalls<Result>, "update" | "answer">>,
 ): Promise<Session<WorkerCalls<Job, Result>>> {
   const { env, signal, onProgress: progress, update = () => false, workload = "" } = context;
+  const { answer = () => undefined } = context;
   requireContainers(systemOf(spec).topology(spec).hosts);
   // Refuses a bad value before anything is built.
   startTimeoutIn(env);
@@ -68,7 +70,7 @@ export async function startSession<Job = never, Result = unknown>(
     return around ?? null;
   };
   const worker: Session<WorkerCalls<Job, Result>>["worker"] = connectRpc(
-    { progress, update, startApplication },
+    { progress, update, answer, startApplication },
     child.stdout,
     child.stdin,
   );
@@ -95,7 +97,7 @@ export async function startSession<Job = never, Result = unknown>(
       } finally {
         await application?.containers.close(null);
         child.stdin.end();
-        await removeProject(deployed, progress);
+        await awaitRemoval(removeProject(deployed, progress), context);
       }
     },
   };

@@ -51,6 +51,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       commit: asked.commit,
       environment: { ...environment, project: revisionOf(place) },
       signal: place.signal,
+      deferRemoval: place.deferRemoval,
       search: asked.search,
       onFinding: place.onFinding,
       spare,

@@ -4,6 +4,8 @@ export interface Place {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
+  /** As in `RunOptions`. */
+  readonly deferRemoval?: ((removal: Promise<unknown>) => void) | undefined;
   /** Receives a line on a search's violation, before the run has its verdict. */
   readonly onFinding?: ((line: string) => void) | undefined;
 }

@@ -1,12 +1,15 @@
 /** The manual's run of the guest book can fail, and leaves nothing in Docker however it ends. */
-import { writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { faultline, waitFor } from "../../support/command.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { background, faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook } from "../../support/protected-stack.ts";
 import { fullSizeTest, sized } from "../../support/size.ts";
 import { checksOf, inProject, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
+import { scriptsOf } from "../../support/workflow.ts";
 
 const options = { skip, timeout: 600_000 };
 t.setTimeout(3 * options.timeout);
@@ -40,3 +43,43 @@ for (const signal of SIGNALS) {
     t.equal(await docker("volume", "ls", "-q"), volumes, "nor does an anonymous volume");
   });
 }
+
+/** As GitHub's runner: it signals only the step's shell, and waits so long after each signal. */
+const CANCELLATION = [
+  ["SIGINT", 7_500],
+  ["SIGTERM", 2_500],
+  ["SIGKILL", 0],
+] as const;
+
+await fullSizeTest("a cancelled workflow leaves a report", { ...options }, async (t) => {
+  const cwd = copyOfGuestbook(t);
+  for (const folder of [".git", "bin"]) mkdirSync(join(cwd, folder));
+  symlinkSync(join(packageRoot(), "harness/cli/bin.js"), join(cwd, "bin/faultline"));
+  await inProject(cwd, "init --guest ./compose.yml --workload ./requests.http");
+  const steps = scriptsOf(cwd, "faultline-failover.yml", "failover");
+  const { run } = steps.find((step) => step.run.includes("faultline run")) ?? {};
+  writeFileSync(join(cwd, "step.sh"), `PATH=$PWD/bin:$PATH\n${run}\n`);
+  const running = background("bash", ["-e", "step.sh"], cwd);
+  t.teardown(() => running.stop());
+  const listProjects = () => docker("ps", "--format", "{{.Names}}", "--filter", "name=-host-a");
+  const others = await listProjects();
+  const project = await waitFor(
+    async () => (await listProjects()).split("\n").find((name) => !others.includes(name)),
+    () => "a host's container",
+    300_000,
+  ).then((name) => name.replace(/-host-a.*/, ""));
+  await waitFor(
+    async () => (await docker("logs", `${project}-host-b-1`)).includes('"member":"app"'),
+    () => "a failover",
+    300_000,
+  );
+  for (const [signal, waitMs] of CANCELLATION) {
+    running.signal(signal);
+    await Promise.race([running.ended, pause(waitMs)]);
+  }
+  const { exitCode, stderr } = await running.ended;
+  t.equal(exitCode, 130, "exit status", { stderr });
+  t.match(readFileSync(join(cwd, "results/failover/report.html"), "utf8"), "level2/kill-active");
+  t.match(readFileSync(join(cwd, "results/failover/summary.json"), "utf8"), '"interrupted after');
+  t.ok(await waitFor(async () => (await leftOf(project)).length === 0), "and no container");
+});
