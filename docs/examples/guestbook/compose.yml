@@ -14,6 +14,7 @@ services:
       db: { condition: service_healthy }
   db:
     image: postgres:18
+    restart: unless-stopped
     command: postgres -c fsync=${FSYNC:-on}
     environment: { POSTGRES_PASSWORD: open-sesame }
     volumes:
