@@ -53,7 +53,7 @@ if (parts?.some((part) => !knownParts.includes(part))) {
 const isPlain = named.length + Object.keys(flags).length === 0;
 // Keeps each error message on one line, so that tests can match it whatever its paths are.
 process.env.COLUMNS = "10000";
-// Tests of Level 3 describe the emulator. Those of KVM bring a machine of their own.
+// Below Level 3, a VM image would use KVM. Tests of KVM bring a machine of their own.
 if (existsSync("/dev/kvm")) process.env.FAULTLINE_ACCELERATOR ??= "emulator";
 process.env.FAULTLINE_TEST_SIZE ??= named.length > 0 || flags.long ? "full" : "small";
 

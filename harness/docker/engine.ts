@@ -10,6 +10,8 @@ const WITHIN_MS = { local: 20_000, tcp: 4_000 };
 
 const NAME_WITHIN_MS = 3_000;
 
+export const DEFAULT_PLATFORM = "DOCKER_DEFAULT_PLATFORM";
+
 function adviceFor(complaint: string, isTcp: boolean): string {
   if (/permission denied/i.test(complaint))
     return 'Join the socket\'s group, usually with `sudo usermod -aG docker "$USER"`, and log in again. A container needs --group-add.';
@@ -48,4 +50,22 @@ export function readEngineName(env: Env): string {
   const options = { env, encoding: "utf8", timeout: NAME_WITHIN_MS } as const;
   const { status, stdout } = spawnSync("docker", ["info", "--format={{.Name}}"], options);
   return status === 0 ? stdout.trim() : "";
+}
+
+/**
+ * For commands that build or start Faultline's own images: crun does not run under emulation, and
+ * a proxy would add delay. The model of a user's project has the variable's value in each service.
+ * An empty value also overrides that of an env file.
+ */
+export function withEnginePlatform(env: Env): Env {
+  return { ...env, [DEFAULT_PLATFORM]: "" };
+}
+
+/** Such as `linux/arm64`. Undefined if the engine does not say. */
+export async function readEnginePlatform(env: Env): Promise<string | undefined> {
+  const format = "--format={{.Server.Os}}/{{.Server.Arch}}";
+  const { stdout } = await attemptWith(env)(["docker", "version", format], {
+    withinMs: WITHIN_MS.local,
+  });
+  return /^\w+\/\w+$/.exec(stdout.trim())?.[0];
 }

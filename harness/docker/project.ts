@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers";
 import { HarnessError } from "../support/errors.ts";
 import { builtFile } from "../support/package-paths.ts";
 import { type Attempt, excerptOf, outcomeOf } from "./command.ts";
+import { withEnginePlatform } from "./engine.ts";
 import type { CommandLine, Deployment, Env } from "./file/deployment.ts";
 import { folderOf, newProjectName } from "./leftovers.ts";
 
@@ -29,7 +30,7 @@ export class RunProject<Source extends Origin = Deployment> {
   /** The caller must `remove` it. */
   constructor(deployment: Source, env: Env) {
     this.deployment = deployment;
-    this.env = { ...env, NODE_OPTIONS: undefined, COMPOSE_PROFILES: "" };
+    this.env = { ...withEnginePlatform(env), NODE_OPTIONS: undefined, COMPOSE_PROFILES: "" };
     this.folder = folderOf(this.name, env);
     const guard = [builtFile("harness/docker/guard/main.js"), this.name];
     mkdirSync(this.folder, { mode: 0o700 });

@@ -132,6 +132,8 @@ interface HarnessEvents {
   application: { services: readonly string[]; site: "a" | "b" | null };
   /** At each boot of a checkpointed VM. Null: it must use KVM, and cannot. */
   "guest-accelerator": { accelerator: "kvm" | "tcg" | null; proofFailure?: string };
+  /** A standby was to use KVM, and cannot. It will not take over a VM that runs with KVM. */
+  "standby-without-kvm": { why: string };
   /** A checkpointed VM has called this name or address outside itself, and was refused. */
   "guest-outgoing": { target: string };
   "guest-load": { isBusy: boolean; busyShare?: number };
@@ -283,7 +285,12 @@ interface HostEvents {
   "guest-power": { state: "rebooting" | "off" | "on" };
   /** A native guest ended by itself. The trap that follows has the same `why`. */
   "guest-exited": { why: string };
-  "guest-not-started": { cause: "exit" | "timeout" | "port-taken"; why: string };
+  "guest-not-started": {
+    cause: "exit" | "timeout" | "port-taken";
+    why: string;
+    /** By its log, glibc needs a newer processor. */
+    isProcessorRefused?: boolean;
+  };
   checkpoints: {
     spanUs: number;
     count: number;

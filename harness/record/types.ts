@@ -156,7 +156,7 @@ export interface Recovery {
   readonly replies?: readonly FailedReplies[];
   /** Only for a compose guest at Level 3: the part of `measuredMs` until the VM ran again. */
   readonly pairMs?: number;
-  /** With it, the part in which requests waited for the busy emulator. */
+  /** With it, the part in which requests waited for the busy emulator. Absent under KVM. */
   readonly emulatorMs?: number;
 }
 

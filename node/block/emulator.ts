@@ -36,7 +36,11 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
       env,
       stdio: ["pipe", "pipe", "pipe", "pipe", "pipe"],
     });
-    const monitor = new Monitor(spawned.stdio[FD.monitor] as Duplex);
+    let halt: string | undefined;
+    const monitor = new Monitor(spawned.stdio[FD.monitor] as Duplex, (how) => {
+      halt = how;
+      spawned.kill("SIGKILL");
+    });
     child = spawned;
     if (isFrozen) spawned.kill("SIGSTOP");
     serveNbd(spawned.stdio[FD.disk] as Duplex, options.device);
@@ -50,7 +54,11 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
       spawned.once("close", (status, signal) => {
         if (status === 0 && onSuccess !== undefined) onSuccess();
         else if (!isPowerCut)
-          options.onExit(signal ?? `exit status ${status}`, signal === null, monitor.shutdown);
+          options.onExit(
+            halt ?? signal ?? `exit status ${status}`,
+            signal === null,
+            monitor.shutdown,
+          );
         resolve();
       });
     });

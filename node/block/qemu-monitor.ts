@@ -29,10 +29,13 @@ export class Monitor {
   resumedAt = 0;
   shutdown: Shutdown | undefined;
   readonly #socket: Duplex;
-  readonly #waiting: ((reply: Message) => void)[] = [];
+  readonly #onHalt: (how: string) => void;
+  readonly #waiting: { readonly execute: string; readonly take: (reply: Message) => void }[] = [];
 
-  constructor(socket: Duplex) {
+  /** @param onHalt QEMU has stopped the guest unasked, as after an error of KVM, and stays alive */
+  constructor(socket: Duplex, onHalt: (how: string) => void) {
     this.#socket = socket;
+    this.#onHalt = onHalt;
     socket.on("error", () => undefined);
     createInterface({ input: socket })
       .on("line", (line) => this.#take(line))
@@ -43,10 +46,11 @@ export class Monitor {
   call(execute: string, given: object = {}): Promise<Readonly<Record<string, unknown>>> {
     this.#socket.write(`${JSON.stringify({ execute, arguments: given })}\n`);
     return new Promise((resolve, reject) => {
-      this.#waiting.push((reply) => {
+      const take = (reply: Message): void => {
         if (reply.return !== undefined) resolve(reply.return);
         else reject(new Error(`QEMU refused ${execute}: ${reply.error?.desc}`));
-      });
+      };
+      this.#waiting.push({ execute, take });
     });
   }
 
@@ -62,8 +66,15 @@ export class Monitor {
     const at =
       timestamp === undefined ? 0 : timestamp.seconds * 1_000 + timestamp.microseconds / 1_000;
     if (event === "STOP") this.stoppedAt = at;
+    if (event === "STOP" && this.#waiting[0]?.execute !== "stop") void this.#reportHalt();
     if (event === "RESUME") this.resumedAt = at;
     if (event === "SHUTDOWN") this.shutdown = SHUTDOWNS[message.data?.reason ?? ""];
-    if ("return" in message || "error" in message) this.#waiting.shift()?.(message);
+    if ("return" in message || "error" in message) this.#waiting.shift()?.take(message);
+  }
+
+  /** QEMU also stops a guest on its way to an exit, and may then never reply. */
+  async #reportHalt(): Promise<void> {
+    const { status } = await this.call("query-status").catch(() => ({ status: "unknown" }));
+    if (this.shutdown === undefined) this.#onHalt(`QEMU stopped the VM: ${String(status)}`);
   }
 }

@@ -18,12 +18,15 @@ const UNCAUGHT = /^([\w.]*(Error|Exception)\b|panic:|fatal error:|Caused by:|thr
 const PANIC = /Kernel panic - not syncing/;
 /** A VM's kernel writes these to the console, after its time. */
 const NO_MEMORY = /^\[ *[\d.]+\] (Out of memory|Kernel panic.*(deadlocked on|Out of) memory)/;
+/** The two ways in which glibc refuses a processor, before it exits with 127. */
+const OLD_PROCESSOR = /CPU does not support x86-64-v3|CPU ISA level is lower than required/;
 /** An error that is followed by more lines than this did not end the program. */
 const TRACE_LINES_MAX = 100;
 
 export class ProgramLog {
   isVolumeFull = false;
   isOutOfMemory = false;
+  isProcessorRefused = false;
   readonly #file: string;
   readonly #secrets: readonly RegExp[];
   readonly #last: string[] = [];
@@ -57,6 +60,7 @@ export class ProgramLog {
     const line = hideMatches(output, this.#secrets);
     this.isVolumeFull ||= FULL.test(output);
     this.isOutOfMemory ||= NO_MEMORY.test(output);
+    this.isProcessorRefused ||= OLD_PROCESSOR.test(output);
     if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > TRACE_LINES_MAX)
       this.#last.shift();
     try {

@@ -226,7 +226,8 @@ export class Supervisor {
   #fail(why: string, cause?: "exit" | "timeout" | "port-taken"): void {
     if (this.#phase === "ended") return;
     this.stop();
-    if (cause !== undefined) this.#options.report("guest-not-started", { cause, why });
+    const refusal = this.#log.isProcessorRefused && { isProcessorRefused: true };
+    if (cause !== undefined) this.#options.report("guest-not-started", { cause, why, ...refusal });
     this.#options.fail(why);
   }
 

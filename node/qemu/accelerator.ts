@@ -4,6 +4,8 @@ import type { Report } from "../native/supervisor.ts";
 import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
 import { proveCheckpoints } from "./checkpoint-proof.ts";
 
+const NO_ACCESS = "there is no access to /dev/kvm";
+
 export interface Choice {
   /** Null if the VM must use KVM, and cannot. */
   readonly accelerator: Accelerator | null;
@@ -27,10 +29,15 @@ export async function chooseAccelerator(file: CheckpointedFile): Promise<Choice>
 export function requireChosen({ accelerator, proofFailure }: Choice, report: Report): Accelerator {
   report("guest-accelerator", { accelerator, ...(proofFailure !== undefined && { proofFailure }) });
   if (accelerator !== null) return accelerator;
-  throw new Error(`KVM is required, but ${proofFailure ?? "there is no access to /dev/kvm"}`);
+  throw new Error(`KVM is required, but ${proofFailure ?? NO_ACCESS}`);
 }
 
-/** A host's container has the device's file on any machine. */
+/** Why this host cannot continue a checkpoint that KVM has made. Null if it can. */
+export function whyNoKvm({ accelerator, proofFailure }: Choice): string | null {
+  return accelerator === "kvm" ? null : (proofFailure ?? NO_ACCESS);
+}
+
+/** A host's container may have the device's file on a machine without KVM. */
 function canOpenKvm(): boolean {
   try {
     closeSync(openSync("/dev/kvm", "r+"));

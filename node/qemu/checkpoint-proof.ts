@@ -107,6 +107,7 @@ class Proof {
       onOutput: (line) => {
         lastLine = line;
       },
+      onHalt: (how) => this.#onExit(how),
       onExit: ({ how }) => this.#onExit(lastLine === "" ? `QEMU ended (${how})` : lastLine),
     };
     await qemu.prepare(devices);

@@ -4,7 +4,7 @@ import type { Shutdown } from "../block/qemu-monitor.ts";
 import type { EmulatorBoot, Emulators } from "../checkpoint/checkpoint-client.ts";
 import type { Report } from "../native/supervisor.ts";
 import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
-import { type Choice, chooseAccelerator } from "./accelerator.ts";
+import { type Choice, chooseAccelerator, whyNoKvm } from "./accelerator.ts";
 import { QemuProcess } from "./qemu-process.ts";
 import { Runner } from "./runner.ts";
 import { pagesFor } from "./saved-state.ts";
@@ -17,8 +17,10 @@ export class QemuEmulators implements Emulators {
   #isSpareWanted = false;
   #runner: Runner | null = null;
   #choice: Promise<Choice> | undefined;
+  readonly #chooseFor: typeof chooseAccelerator;
 
-  constructor(file: CheckpointedFile, report: Report) {
+  constructor(file: CheckpointedFile, report: Report, chooseFor = chooseAccelerator) {
+    this.#chooseFor = chooseFor;
     this.pages = pagesFor(file.checkpoints.memoryBytes);
     this.#file = file;
     this.#report = report;
@@ -50,7 +52,10 @@ export class QemuEmulators implements Emulators {
 
   keepSpare(): void {
     this.#isSpareWanted = true;
-    void this.#choose().then(({ accelerator }) => {
+    void this.#choose().then((choice) => {
+      const { accelerator } = choice;
+      const why = this.#file.checkpoints.accelerators.kvm === undefined ? null : whyNoKvm(choice);
+      if (why !== null) this.#report("standby-without-kvm", { why });
       if (this.#isSpareWanted && accelerator !== null)
         this.#spare ??= new QemuProcess(this.#file, accelerator, true);
     });
@@ -65,7 +70,7 @@ export class QemuEmulators implements Emulators {
   }
 
   #choose(): Promise<Choice> {
-    this.#choice ??= chooseAccelerator(this.#file);
+    this.#choice ??= this.#chooseFor(this.#file);
     return this.#choice;
   }
 

@@ -26,6 +26,8 @@ export interface QemuOwner {
   readonly onFrames: (frames: readonly Buffer[]) => void;
   readonly onOutput: (line: string) => void;
   readonly onReport: (line: string) => void;
+  /** QEMU has stopped the guest by itself, and stays alive. */
+  readonly onHalt: (how: string) => void;
   /** Called after the last output. */
   readonly onExit: (exit: Exit) => void;
 }
@@ -55,7 +57,7 @@ export class QemuProcess {
     const stdio = Array.from({ length: FD.reports + 1 }, () => "pipe" as const);
     this.#child = spawn(program, words, { cwd: "/", env, stdio });
     for (const socket of this.#child.stdio) socket?.on("error", () => undefined);
-    this.monitor = new Monitor(this.#socket(FD.monitor));
+    this.monitor = new Monitor(this.#socket(FD.monitor), (how) => this.owner?.onHalt(how));
     serveMemoryFile(this.#socket(FD.memory), this.#memoryFile(file.checkpoints.memoryBytes));
     serveNbd(this.#socket(FD.disk), this.#diskDevice(file.imageBytes));
     readRecords(this.#socket(FD.network), (frames) => this.owner?.onFrames(frames));

@@ -19,7 +19,7 @@ import type { VolumeShape } from "../core/machine/entry.ts";
 import { type Exit, type Report, Supervisor } from "../native/supervisor.ts";
 import type { StoredVolume } from "../native/volume.ts";
 import type { Accelerator, CheckpointedFile } from "../ports/process-file.ts";
-import { type Choice, requireChosen } from "./accelerator.ts";
+import { type Choice, requireChosen, whyNoKvm } from "./accelerator.ts";
 import { ComposeBoot } from "./compose-boot.ts";
 import { GuestClock } from "./guest-clock.ts";
 import { installImage } from "./install.ts";
@@ -161,6 +161,11 @@ export class Runner implements Emulator {
   }
 
   async #takeOver({ devices, accelerator }: SavedState): Promise<void> {
+    if (accelerator === "kvm") {
+      const why = whyNoKvm(await this.#options.choose());
+      if (why !== null) throw new Error(`its checkpoint needs KVM, but ${why}`);
+      if (this.#state === "stopped") return;
+    }
     const qemu = this.#own(this.#options.takeSpare(accelerator));
     this.#supervisor.enter("serving");
     await this.#watched(qemu.prepare(devices));
@@ -203,6 +208,7 @@ export class Runner implements Emulator {
       onFrames: (frames) => this.#receive(frames),
       onOutput: (line) => this.#supervisor.takeOutput(line),
       onReport: (line) => this.#compose?.take(line),
+      onHalt: (how) => this.#supervisor.takeExit({ how, hasExitStatus: false }),
       onExit: (exit) => this.#spawn(this.#takeExit(this.#compose?.interpret(exit) ?? exit)),
     };
     return qemu;

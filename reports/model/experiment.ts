@@ -54,7 +54,7 @@ const LEVEL_COUNTS: readonly Figure[] = [
   },
 ];
 
-/** Without an emulator, it is the whole downtime. */
+/** Without checkpoints or an emulator, it is the whole downtime. */
 export const PAIR_TIME: Figure = {
   label: "the pair's own downtime",
   short: "pair",
@@ -62,8 +62,9 @@ export const PAIR_TIME: Figure = {
   endless: "no end",
   isReal: true,
   of({ downtimeMs }, { recovery, system }) {
-    if (downtimeMs === Infinity || system?.guest?.isEmulated !== true) return downtimeMs;
-    return largest(recovery.map(({ pairMs = null }) => pairMs));
+    if (downtimeMs === Infinity) return downtimeMs;
+    const ownMs = largest(recovery.map(({ pairMs = null }) => pairMs));
+    return system?.guest?.isEmulated === true ? ownMs : (ownMs ?? downtimeMs);
   },
 };
 
@@ -328,7 +329,7 @@ export function experimentNotes(experiment: Experiment): readonly string[] {
   return [
     cells.some(isEmulated) && '"*": emulated, and so not the time of a real server.',
     shownFigures(experiment).includes(PAIR_TIME) &&
-      '"pair": the downtime until the VM ran again, or all of it where nothing is emulated.',
+      '"pair": the downtime until the VM ran again, or all of it below Level 3.',
     preElectionNote(experiment),
     constantsNote(experiment),
     comparesLevels(experiment) && "Failed requests and reset connections are totals of whole runs.",

@@ -56,18 +56,25 @@ export function recoveryView(
   };
 }
 
-function sharesOf({ pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): readonly Fact[] {
+function sharesOf({ measuredMs, pairMs, emulatorMs }: Recovery, time: TimeFormat): readonly Fact[] {
   if (pairMs === undefined) return [];
+  const afterMs = (measuredMs ?? pairMs) - pairMs;
   return [
     { label: "pair's time", value: time(pairMs, 1), detail: "until the VM ran again" },
-    { label: "emulator", value: time(emulatorMs, 1), detail: "warm-up; a real server has none" },
+    emulatorMs === undefined
+      ? { label: "after that", value: time(afterMs, 1), detail: "includes the warm-up under KVM" }
+      : {
+          label: "emulator",
+          value: time(emulatorMs, 1),
+          detail: "warm-up; a real server has none",
+        },
   ];
 }
 
 /** What the downtime is the sum of. */
-function sumText({ measuredMs, pairMs, emulatorMs = 0 }: Recovery, time: TimeFormat): string {
+function sumText({ measuredMs, pairMs, emulatorMs }: Recovery, time: TimeFormat): string {
   if (pairMs === undefined || measuredMs === null) return "";
-  const restMs = measuredMs - pairMs - emulatorMs;
+  const restMs = emulatorMs === undefined ? 0 : measuredMs - pairMs - emulatorMs;
   return restMs < 1
     ? "; their sum"
     : `; their sum, and ${time(restMs, 1)} between writes or in an idle VM`;

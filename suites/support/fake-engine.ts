@@ -19,6 +19,7 @@ case "$*" in
   compose*" config"* | "compose version"*) shift; exec ${path} ${words.join(" ")} "$@" ;;
   compose*" build -- "*) ;;
   compose*) exit 1 ;;
+  version*Arch*) echo linux/amd64 ;;
   "image inspect"*" postgres"*) ${inspected(POSTGRES)} ;;
   "image inspect"*) ${inspected({ Cmd: ["serve"] })} ;;
 esac`;

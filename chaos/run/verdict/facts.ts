@@ -11,6 +11,7 @@ import {
   checkWrites,
 } from "../../../harness/check/durability/read-back.ts";
 import { halfDoneIn } from "../../../harness/check/durability/request-file.ts";
+import { acceleratorIn } from "../../../harness/check/native/accelerator.ts";
 import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryOptions } from "../../../harness/check/recovery/recovery.ts";
@@ -142,9 +143,15 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
 }
 
 function sharesMeter(evidence: Evidence): RecoveryOptions["sharesOf"] {
-  if (!evidence.setup.isEmulated) return undefined;
+  const { setup, events } = evidence;
+  // A takeover under KVM has a warm-up too: the VM starts with no memory mapped.
+  const hasKvm = acceleratorIn(events) === "kvm" && eventsNamed(events, "guest-member").length > 0;
+  if (!setup.isEmulated && !hasKvm) return undefined;
   const timeline = timelineOf(evidence);
-  return (period, downtimeUs) => sharesOfDowntime(timeline, period, downtimeUs);
+  return (period, downtimeUs) => {
+    const shares = sharesOfDowntime(timeline, period, downtimeUs);
+    return hasKvm ? { pairMs: shares.pairMs } : shares;
+  };
 }
 
 /** A history that cannot be read has no operations, and a check that says why. */

@@ -18,3 +18,11 @@ export function describeAccelerator(boot: StoredEvent<"guest-accelerator">): str
   if (boot.accelerator === "kvm") return "booting the VM with KVM";
   return boot.accelerator === "tcg" ? "booting the VM in the emulator" : "there is no KVM";
 }
+
+/** Undefined unless the VM runs with KVM, and a standby could not continue its checkpoints. */
+export function describeUnfitStandby(events: readonly RunEvent[]): string | undefined {
+  const [unfit] = eventsNamed(events, "standby-without-kvm");
+  const boot = eventsNamed(events, "guest-accelerator").at(0);
+  if (unfit === undefined || boot?.accelerator !== "kvm") return undefined;
+  return `the VM runs with KVM, but ${unfit.source} cannot take it over: ${escapeControls(unfit.why ?? "")}`;
+}

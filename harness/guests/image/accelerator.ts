@@ -9,11 +9,20 @@ type Env = StartContext["env"];
 export const ACCELERATOR = "FAULTLINE_ACCELERATOR";
 export const KVM = "/dev/kvm";
 const SETTINGS = ["auto", "kvm", "emulator"] as const;
+const UNTRIED = "which has not been tried on real hardware";
+/** KVM writes the pages of these paravirtual features at any time, which a checkpoint might miss. */
+const WRITTEN_BY_KVM = ["asyncpf", "asyncpf-int", "steal-time", "pv-eoi", "pv-tlb-flush"];
 
-/** @throws UsageError */
-export function acceleratorSettingIn(env: Env): (typeof SETTINGS)[number] {
+/**
+ * Undefined if the user has not chosen. Level 3 then uses the emulator, and a VM image at a lower
+ * level uses KVM if it can.
+ *
+ * @throws UsageError
+ */
+export function acceleratorSettingIn(env: Env): (typeof SETTINGS)[number] | undefined {
   const text = env[ACCELERATOR] ?? "";
-  const setting = text === "" ? "auto" : SETTINGS.find((name) => name === text);
+  if (text === "") return undefined;
+  const setting = SETTINGS.find((name) => name === text);
   if (setting !== undefined) return setting;
   throw new UsageError(
     `${ACCELERATOR} must be auto, kvm or emulator, got ${JSON.stringify(text)}`,
@@ -34,7 +43,7 @@ export function hasKvmAccess(): boolean {
 }
 
 /**
- * That of a VM image. At Level 3 its hosts may still fall back on the emulator.
+ * That of a VM image below Level 3.
  *
  * @throws UsageError
  */
@@ -57,25 +66,38 @@ function noKvm(): UsageError {
  *
  * @throws UsageError
  */
-export function describeAccelerators(env: Env): string {
+export function describeAccelerators(env: Env, device = inspectKvm()): string {
   const setting = acceleratorSettingIn(env);
   if (setting === "emulator") return `the emulator, as ${ACCELERATOR} asks`;
-  const proven = "KVM, which Level 3 tests at each start";
-  if (hasKvmAccess()) return proven;
-  if (setting === "kvm") throw noKvm();
-  if (!existsSync(KVM)) return `the emulator: there is no ${KVM}`;
-  return `for compose guests ${proven}; for VM images the emulator: no access to ${KVM}`;
+  if (setting === "kvm" && device !== "open") throw noKvm();
+  if (device === "absent") return `the emulator: there is no ${KVM}`;
+  const images =
+    device === "open"
+      ? "Below Level 3, VM images use KVM."
+      : `VM images are emulated: there is no access to ${KVM}.`;
+  const level3 =
+    setting === undefined
+      ? `Level 3 uses the emulator. ${ACCELERATOR}=auto or kvm selects KVM, ${UNTRIED}.`
+      : `Level 3 uses KVM, ${UNTRIED}.`;
+  return `${level3} ${images}`;
 }
 
-/** @throws UsageError */
+function inspectKvm(): "open" | "closed" | "absent" {
+  if (hasKvmAccess()) return "open";
+  return existsSync(KVM) ? "closed" : "absent";
+}
+
+/** Those of a VM at Level 3. @throws UsageError */
 export function allowedOf({ kvm, tcg }: Accelerators, env: Env): Accelerators {
-  return { auto: { kvm, tcg }, kvm: { kvm }, emulator: { tcg } }[acceleratorSettingIn(env)];
+  const setting = acceleratorSettingIn(env) ?? "emulator";
+  return { auto: { kvm, tcg }, kvm: { kvm }, emulator: { tcg } }[setting];
 }
 
 /**
- * The flags for KVM under checkpoints. Its paravirtual devices are hidden, because KVM writes their
- * pages from the kernel, where a checkpoint might miss that.
+ * The flags for KVM under checkpoints. The guest keeps kvmclock, whose page a restore registers again.
+ * Without it, Linux would take a pause for a faulty TSC, and change to a clock that exits to QEMU.
  */
 export function checkpointedKvm(processor: string): readonly string[] {
-  return ["-accel", "kvm", "-cpu", `${processor},kvm=off`];
+  const hidden = WRITTEN_BY_KVM.map((feature) => `kvm-${feature}=off`);
+  return ["-accel", "kvm", "-cpu", [processor, ...hidden].join(",")];
 }

@@ -5,7 +5,11 @@
 
 import { isChecked } from "../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../check/durability/read-back.ts";
-import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
+import {
+  acceleratorIn,
+  describeAccelerator,
+  describeUnfitStandby,
+} from "../../check/native/accelerator.ts";
 import { remarksOnBoot } from "../../check/native/boot.ts";
 import { describeBridges } from "../../check/native/bridges.ts";
 import { type CheckpointCost, checkpointCost } from "../../check/native/checkpoint-cost.ts";
@@ -30,7 +34,7 @@ const EMULATED =
 const CHECKPOINTED =
   "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint.";
 const CLOCK_STOPS = " The guest's clock stops during each one.";
-const WITH_KVM = " It ran with KVM.";
+const WITH_KVM = " It ran with KVM, whose warm-up after a takeover has not been measured.";
 const FUSE2FS_NOTE =
   "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
 
@@ -130,8 +134,10 @@ function describeVm(events: SystemRecord["events"]): readonly string[] {
   const targets = new Set(eventsNamed(events, "guest-outgoing").map(({ target }) => target));
   const shortage = eventsNamed(events, "alert").find(({ code }) => code === "guest-out-of-memory");
   const unproven = eventsNamed(events, "guest-accelerator").find((boot) => "proofFailure" in boot);
+  const unfit = describeUnfitStandby(events);
   return [
     unproven !== undefined && `${describeAccelerator(unproven)}.`,
+    unfit !== undefined && `Level 3 did not hold: ${unfit}.`,
     shortage !== undefined && `On ${shortage.source}, ${shortage.detail}.`,
     targets.size > 0 &&
       `Level 3 refuses outgoing connections, and the guest tried to reach ${escapeControls([...targets].join(", "))}.`,

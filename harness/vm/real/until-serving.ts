@@ -4,12 +4,9 @@
  */
 import { join } from "node:path";
 import { CONTAINER_LOG } from "../../bed/compose/agent-protocol.ts";
-import { acceleratorIn, describeAccelerator } from "../../check/native/accelerator.ts";
-import { remedyOf } from "../../check/native/guest-start.ts";
+import { describeAccelerator, describeUnfitStandby } from "../../check/native/accelerator.ts";
 import { guestStarts } from "../../check/native/guest-starts.ts";
 import { nameOf } from "../../check/shared/events.ts";
-import { ACCELERATOR } from "../../guests/image/accelerator.ts";
-import { EMULATED_PROCESSOR } from "../../guests/image/qemu.ts";
 import type { HostedProgram } from "../../guests/native/contract.ts";
 import { START_TIMEOUT_MS } from "../../guests/native/host-file.ts";
 import { isCheckpointed } from "../../guests/registry.ts";
@@ -22,6 +19,7 @@ import { escapeControls } from "../../support/input/escape.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import type { NativeProof } from "./native-proof.ts";
 import type { Nodes } from "./nodes.ts";
+import { hintOnStart, WITHOUT_KVM } from "./start-hints.ts";
 import type { RealOptions } from "./start-nodes.ts";
 
 /**
@@ -33,10 +31,7 @@ const BOOT_BEGINS_US = 10_000_000;
 const MARGIN_MS = 30_000;
 /** A guest that has made no progress for this long is shown as idle. */
 const IDLE_MS = 10_000;
-/** The exit status after SIGILL. */
-const ILLEGAL_INSTRUCTION = 132;
 const SHOWN = ["guest-progress", "guest-power", "guest-accelerator"];
-const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
 
 interface Start extends Pick<RealOptions, "signal" | "onProgress" | "isKept"> {
   readonly program: HostedProgram;
@@ -59,6 +54,7 @@ export async function untilServing(rig: Rig, start: Start): Promise<void> {
   const isOver = (): boolean =>
     signal?.aborted === true ||
     rig.events().some(isEndOfStart) ||
+    describeUnfitStandby(rig.events()) !== undefined ||
     // No host is left to enforce the deadline. The caller reports a blocked cluster.
     rig.topology.hosts.every(hasCrashed) ||
     guestStarts(rig.events(), rig.drStatus !== undefined).length > 0;
@@ -89,6 +85,9 @@ export async function untilServing(rig: Rig, start: Start): Promise<void> {
   signal?.throwIfAborted();
   const end = rig.events().find(isEndOfStart);
   if (end !== undefined) throw errorOf(end, rig.events(), start);
+  const unfit = describeUnfitStandby(rig.events());
+  if (unfit !== undefined)
+    throw new HarnessError("GUEST_NOT_STARTED", unfit, { hint: WITHOUT_KVM });
 }
 
 function isEndOfStart({ what, state }: RunEvent): boolean {
@@ -127,25 +126,5 @@ function errorOf(end: RunEvent, events: readonly RunEvent[], start: Start): Harn
     const again = "If its set-up ends so, start it twice with `faultline up --data <folder>`.";
     return refusal(`${name} powered off before it served`, `${output} ${again}`);
   }
-  const why = String(end["why"]);
-  if (eventsNamed(events, "guest-accelerator").some(({ accelerator }) => accelerator === null))
-    return refusal(why, `Unset ${ACCELERATOR}, and the emulator stands in for KVM.`);
-  if (
-    isCheckpointed(start.spec) &&
-    eventsNamed(events, "guest-member").some(({ status }) => status === ILLEGAL_INSTRUCTION)
-  )
-    return refusal(why, "It needs a newer processor. Add --option processor=x86-64-v3.");
-  if (!start.isImage) {
-    const isFull = eventsNamed(events, "alert").some(({ code }) => code === "volume-full");
-    if (isFull) return refusal(why, `Raise topology.volumeBlocks, or give ${name} less data.`);
-    const remedy = remedyOf(events, end);
-    return refusal(why, remedy === undefined ? output : `${remedy} ${output}`);
-  }
-  const isLate = eventsNamed(events, "guest-not-started").some(({ cause }) => cause === "timeout");
-  const isEmulated = acceleratorIn(events) === "tcg";
-  const mayLackProcessor = isEmulated && eventsNamed(events, "guest-booted").length === 0;
-  return refusal(
-    why,
-    `${output}${isLate ? SLOW_IMAGE : ""}${mayLackProcessor ? ` ${EMULATED_PROCESSOR}` : ""}`,
-  );
+  return refusal(String(end["why"]), hintOnStart(events, end, { ...start, name, output }));
 }

@@ -18,8 +18,10 @@ await t.test("the guest book survives the kill of a host", { skip, timeout: 600_
   const folder = copyOfGuestbook(t);
   return withProtected(t, folder, async (stack) => {
     t.notMatch(readFileSync(join(folder, "faultline.yml"), "utf8"), "open-sesame");
+    stack.env["FAULTLINE_DISTANCE"] = "150mi";
     await stack.up();
     const active = await stack.redundant();
+    t.match(await stack.faultline("status"), /distance +150 mi between the sites, 3.5\d* ms/);
     const containers = (await stack.compose("ps -aq")).split("\n");
     const mounts = await docker(
       "inspect",
@@ -28,6 +30,12 @@ await t.test("the guest book survives the kill of a host", { skip, timeout: 600_
       ...containers,
     );
     t.notMatch(mounts, /\b[\da-f]{64}\b/, "`down` would leave no anonymous volume");
+    const openFiles = "grep 'open files' /proc/1/limits";
+    t.equal(
+      await stack.inMember(active, "db", openFiles),
+      await stack.compose("exec -T db sh -c", openFiles),
+      "the member has the limit of a container",
+    );
     const pool = await guestbookClient(stack);
     await t.rejects(pool.query("SELECT 'open-sesame, shown'::int"), /open-sesame/);
     const log = await eventually(async () =>

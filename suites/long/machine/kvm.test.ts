@@ -52,7 +52,7 @@ chmod 755 /job
 chown -R tester project
 cd project
 status=0
-runuser -u tester -- faultline ${line} || status=$?
+runuser -u tester -- env FAULTLINE_ACCELERATOR=kvm faultline ${line} || status=$?
 echo "exit status: $status"
 echo "verdict: $(tr -d '\\n' <.faultline/runs/latest/verdict.json)"
 `;

@@ -6,6 +6,7 @@ import { handOverFolderOf, ROOTS } from "../manifest/layout.ts";
 import type { Launch, Mount } from "../manifest/manifest.ts";
 import type { Invocation } from "../servers/server.ts";
 import { type Identity, identityOf } from "./identity.ts";
+import { openFilesOf } from "./open-files.ts";
 
 const LINKS_MAX = 40;
 
@@ -52,6 +53,10 @@ export function readMember(launch: Launch): HostedMember {
     root,
     mounts,
     identity,
+    limits: {
+      ...openFilesOf(read("limits"), readFileSync("/proc/self/limits", "utf8")),
+      ...launch.limits,
+    },
     invocation: { command, environment, imageCommand: launch.imageCommand },
     folder: read("folder"),
     checkCommand: check ?? (JSON.parse(read("check")) as readonly string[]),

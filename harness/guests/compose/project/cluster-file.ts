@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
+import { DEFAULT_PLATFORM } from "../../../docker/engine.ts";
 import { packageRoot } from "../../../support/package-paths.ts";
 import { ACCELERATOR } from "../../image/accelerator.ts";
 import {
@@ -49,9 +50,18 @@ function imageName(guest: ComposeGuest): string {
   return `\${FAULTLINE_IMAGE:-localhost/faultline:${version}}${imageSuffixOf(guest)}`;
 }
 
+/**
+ * Overrides the user's default platform, since crun does not run under emulation. Without that
+ * variable it is empty, so the file also works on an engine of another architecture.
+ */
+function platformOf({ enginePlatform = "linux" }: ComposeGuest): string {
+  return `\${${DEFAULT_PLATFORM}:+${enginePlatform}}`;
+}
+
 export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlace): ClusterFile {
   const shipped = shippedCluster(guest.level);
   const image = imageName(guest);
+  const platform = platformOf(guest);
   const own = (name: string): ShippedService & { readonly volumes: readonly string[] } => {
     const found = shipped.services[name];
     invariant(found !== undefined, "docker-compose.yml has the services of a pair");
@@ -64,6 +74,7 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
       ...settings,
       ...optional,
       image,
+      platform,
       healthcheck,
       volumes: volumes.map((mount) => VOLUME_PREFIX + mount),
     };
@@ -77,6 +88,7 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
   });
   const setup = {
     image,
+    platform,
     pull_policy: "never",
     user: "0:0",
     network_mode: "none",
@@ -96,7 +108,7 @@ export function clusterOf(guest: ComposeGuest, outline: Outline, place: HostPlac
     });
   return {
     services: {
-      toxiproxy: shipped.services["toxiproxy"] ?? {},
+      toxiproxy: { ...shipped.services["toxiproxy"], platform },
       ...Object.fromEntries(nodes),
       controller: controllerOf(own("controller"), guest, outline),
       "switch-a": switchOf(own("switch-a")),

@@ -1,5 +1,6 @@
 /** The compose service of a host that runs a compose guest, and the networks of its switch. */
 import type { ServiceConfig } from "../../../docker/file/deployment.ts";
+import { ACCELERATOR } from "../../image/accelerator.ts";
 import {
   ENTRY_POINTS,
   guestAddressOf,
@@ -34,7 +35,8 @@ const USUAL_LIMITS: Readonly<Record<string, number>> = {
 };
 /** Rules for devices whose files host.sh makes. */
 const LOOP = "b 7:* rwm";
-const KVM = "c 10:232 rwm";
+/** Without the variable it allows only `mknod`, as Docker does for every device. */
+const KVM = `c 10:232 \${${ACCELERATOR}:+rw}m`;
 const FLUSH_AT_STOP_MS = 10_000;
 /** A VM counts the grace periods by its own clock, which stops for each checkpoint. */
 const VM_STOP_FACTOR = 3;
@@ -111,16 +113,22 @@ export function hostServiceOf(
     (sum, { stopGraceMs }) => sum + stopGraceMs,
     FLUSH_AT_STOP_MS,
   );
+  const rights = literal(rightsOf(guest, manifest));
+  const hasVm = guest.level === 3;
   return {
     ...shipped,
-    ...literal(rightsOf(guest, manifest)),
+    ...rights,
+    device_cgroup_rules: [...rights.device_cgroup_rules, ...(hasVm ? [KVM] : [])],
     ...inputs,
     command: ["busybox", "sh", `${ENTRY_POINTS}/host.sh`, host],
-    environment: { [MANIFEST_VARIABLE]: literal(JSON.stringify(manifest)) },
+    environment: {
+      [MANIFEST_VARIABLE]: literal(JSON.stringify(manifest)),
+      ...(hasVm && { [ACCELERATOR]: null }),
+    },
     // Compose writes a secret that comes from a variable into the container.
     read_only: false,
     tmpfs: ["/tmp:exec"],
-    stop_grace_period: `${Math.ceil(((guest.level === 3 ? VM_STOP_FACTOR : 1) * stopMs) / 1_000)}s`,
+    stop_grace_period: `${Math.ceil(((hasVm ? VM_STOP_FACTOR : 1) * stopMs) / 1_000)}s`,
     // Compose stops the last two after the hosts, so the guest can shut down without its peer.
     depends_on: {
       ...place.dependsOn,
@@ -132,7 +140,7 @@ export function hostServiceOf(
     volumes: [
       `${RUNTIME_VOLUME}:${RUNTIME}:ro`,
       // At Level 3 it adds the disk with the roots.
-      `${ROOTS_VOLUME}:${ROOTS}${guest.level === 3 ? "" : ":ro"}`,
+      `${ROOTS_VOLUME}:${ROOTS}${hasVm ? "" : ":ro"}`,
       ...listOf(shipped.volumes),
       ...inputs.volumes,
     ],
@@ -140,7 +148,10 @@ export function hostServiceOf(
 }
 
 /** A host needs its own rights, and all that it passes on to a member. */
-function rightsOf({ members, level }: ComposeGuest, manifest: Manifest): object {
+function rightsOf(
+  { members }: ComposeGuest,
+  manifest: Manifest,
+): { readonly device_cgroup_rules: readonly string[]; readonly [field: string]: unknown } {
   const ofMembers = (field: string, own: readonly string[] = []): readonly string[] => [
     ...new Set([...own, ...members.flatMap(({ settings }) => listOf(settings[field]))]),
   ];
@@ -164,7 +175,7 @@ function rightsOf({ members, level }: ComposeGuest, manifest: Manifest): object 
     cap_drop: [],
     cap_add: ofMembers("cap_add", HOST_CAPABILITIES),
     devices: [...new Set([...Object.keys(DEVICES), ...devices])],
-    device_cgroup_rules: ofMembers("device_cgroup_rules", [LOOP, ...(level === 3 ? [KVM] : [])]),
+    device_cgroup_rules: ofMembers("device_cgroup_rules", [LOOP]),
     // Docker's AppArmor profile denies every mount.
     security_opt: [...security, "apparmor=unconfined"],
     sysctls: { "net.ipv4.ip_forward": "1" },

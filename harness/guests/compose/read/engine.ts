@@ -1,6 +1,6 @@
 /** Asks the Docker engine whether it can host a compose guest. */
 import { attemptWith, excerptOf, type Outcome } from "../../../docker/command.ts";
-import { askEngine } from "../../../docker/engine.ts";
+import { askEngine, withEnginePlatform } from "../../../docker/engine.ts";
 import { type CommandLine, type Env, refusePodman } from "../../../docker/file/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { shippedCluster } from "./shipped.ts";
@@ -49,7 +49,7 @@ export async function requireDevices(env: Env): Promise<void> {
   const image = shippedCluster().services["toxiproxy"]?.image ?? "";
   const tryWith = (...devices: readonly string[]): Promise<Outcome> => {
     const flags = devices.map((device) => `--device=${device}`);
-    return attemptWith(env)([
+    return attemptWith(withEnginePlatform(env))([
       "docker",
       "run",
       "--rm",

@@ -19,6 +19,8 @@ import { type GuestSource, guestNameIn } from "./source.ts";
 export type Level = 1 | 2 | 3;
 export type Options = Readonly<Record<string, unknown>>;
 
+const VM_PLATFORM = "linux/amd64";
+
 /** It holds secrets. */
 export interface Member {
   readonly name: string;
@@ -75,12 +77,20 @@ export function chooseMembers(
   const members = names.map((name) => memberOf(name, reduced));
   const outside = started.filter((name) => !names.includes(name));
   const guest = { ...reduced, members, outside, level, boot: bootOf(options, level) };
-  if (level === 3)
-    refuseGuest(
-      guest,
-      members.flatMap((member) => problemsInVm(member, guest)),
-    );
+  if (level !== 3) return guest;
+  requireEngineForVm(source);
+  refuseGuest(
+    guest,
+    members.flatMap((member) => problemsInVm(member, guest)),
+  );
   return guest;
+}
+
+/** Checked before the images, whose refusal would suggest another `platform`. */
+function requireEngineForVm({ enginePlatform = VM_PLATFORM }: GuestSource): void {
+  if (enginePlatform === VM_PLATFORM) return;
+  const message = `Level 3 needs a Docker engine on ${VM_PLATFORM}, but this one runs on ${enginePlatform}`;
+  throw new HarnessError("BAD_SCENARIO", message, { hint: "Use Level 2, or an x86-64 machine." });
 }
 
 function withoutNeedsOf(config: Config, leftOut: readonly string[]): Config {

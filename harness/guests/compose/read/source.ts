@@ -1,5 +1,6 @@
 /** Reads the compose file that `--guest` names, and the images of the services that may be members. */
 import { relative } from "node:path";
+import { readEnginePlatform } from "../../../docker/engine.ts";
 import { findComposeProgram, withOverride } from "../../../docker/file/config.ts";
 import type { CommandLine, Env } from "../../../docker/file/deployment.ts";
 import { replicasOf } from "../../../docker/file/left-out.ts";
@@ -24,6 +25,8 @@ export interface GuestSource extends Model {
   readonly active: readonly string[];
   /** By `imageOwnerOf`. A service whose settings are refused has none. */
   readonly images: ReadonlyMap<string, Image | HarnessError>;
+  /** Of the Docker engine, such as `linux/arm64`. */
+  readonly enginePlatform?: string | undefined;
   /** It is read for a run, which changes nothing of the user's project. */
   readonly isIsolated: boolean;
 }
@@ -50,13 +53,14 @@ export async function readSource(
     .filter(([name]) => (listed.length === 0 ? active : listed).includes(name))
     .filter(([name, service]) => problemsOfSettings(name, service).length === 0)
     .map(([name]) => imageOwnerOf(name, config));
-  if (owners.length > 0) await requireEngine(env);
+  const [enginePlatform] =
+    owners.length === 0 ? [] : await Promise.all([readEnginePlatform(env), requireEngine(env)]);
   const compose = [...model.compose, ...files.flatMap((path) => ["-f", path])] as const;
   const images = new Map<string, Image | HarnessError>();
   for (const owner of new Set(owners))
     images.set(owner, await fetchImage(owner, { compose, config, redact, isIsolated }, env));
   const named = files.join() === usual.join() ? typed : files;
-  return { ...model, file, named, cwd, listed, active, images, isIsolated };
+  return { ...model, file, named, cwd, listed, active, images, enginePlatform, isIsolated };
 }
 
 /** The value of `--guest` for a command that runs in this folder. */

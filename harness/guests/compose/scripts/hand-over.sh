@@ -24,6 +24,7 @@ mkdir -p "$own"
 store environment <"/proc/$$/environ"
 for word; do printf '%s\0' "$word"; done | store command
 printf %s "$PWD" | store folder
+store limits </proc/self/limits
 { cat /proc/self/attr/apparmor/current || cat /proc/self/attr/current || :; } 2>/dev/null | store confinement
 [ -e /.faultline-instance ] || cat /proc/sys/kernel/random/uuid >/.faultline-instance
 store instance </.faultline-instance

@@ -19,7 +19,9 @@ while read -r root; do flock -sF "$root" busybox sleep inf & done <"$plan/roots"
 if [ -e /opt/faultline-vm/kernel ]; then
   install -d -m 700 /state/vm
   # Compose would refuse to pass a device that the machine lacks. This file then only fails to open.
-  if mknod -m 660 /dev/kvm c 10 232; then chown node:65534 /dev/kvm; fi
+  case ${FAULTLINE_ACCELERATOR:-} in
+    auto | kvm) if mknod -m 660 /dev/kvm c 10 232; then chown node:65534 /dev/kvm; fi ;;
+  esac
   exec 8>/state/vm/hosts
   {
     unshare -m sh "$scripts/vm/disks.sh" >/tmp/disks 2>&1 || :

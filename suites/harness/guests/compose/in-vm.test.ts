@@ -189,3 +189,11 @@ await t.test("a downtime is the pair's until the VM runs, and then the emulator'
   t.same(sharesOf([0.1], 2_900), { pairMs: 800, emulatorMs: 0 }, "a hang in an idle VM is neither");
   t.same(sharesOf([1], 2_500), { pairMs: 800, emulatorMs: 1_700 }, "they never exceed it");
 });
+
+await t.test("an engine of another architecture is refused before its images", async (t) => {
+  const guest = guestOf({ db: {} });
+  const on = (enginePlatform: string) => ({ ...guest, enginePlatform });
+  t.throws(() => chooseMembers(on("linux/arm64"), {}, 3), /this one runs on linux\/arm64/);
+  t.equal(chooseMembers(on("linux/arm64"), {}, 2).level, 2);
+  t.equal(chooseMembers(on("linux/amd64"), {}, 3).level, 3);
+});

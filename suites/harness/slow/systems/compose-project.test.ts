@@ -239,6 +239,22 @@ await t.test("the workflow leaves out what a run refuses", options, async (t) =>
   t.equal(some.services["updater"]?.scale, undefined, "the live cluster keeps it");
 });
 
+await t.test("the cluster has the engine's platform, and KVM on request", options, async (t) => {
+  const cwd = project({ "compose.yml": `services: { ${DB} }` });
+  const flags = "--guest ./compose.yml --level 3";
+  const usual = (await init(cwd, flags, { FAULTLINE_ACCELERATOR: undefined })).services;
+  t.same(usual["host-a"]?.["device_cgroup_rules"], ["b 7:* rwm", "c 10:232 m"]);
+  t.notOk(usual["controller"]?.platform, "the file suits any engine");
+  const variables = { FAULTLINE_ACCELERATOR: "auto", DOCKER_DEFAULT_PLATFORM: "linux/arm64" };
+  const { services } = await init(cwd, flags, variables);
+  t.same(services["host-a"]?.["device_cgroup_rules"], ["b 7:* rwm", "c 10:232 rwm"]);
+  const others = Object.entries(services).filter(([, { platform }]) => platform !== "linux/amd64");
+  t.same(
+    others.map(([name]) => name),
+    ["db", "faultline-member-db"],
+  );
+});
+
 await t.test("an unset variable is named, and --env-file sets it", options, async (t) => {
   const cwd = project({
     "compose.yml": `services:

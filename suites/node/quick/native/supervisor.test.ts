@@ -75,3 +75,18 @@ await t.test("a reboot is a failure only in a loop or after a panic", async (t) 
   t.match(outcomeOf(crashed), /^vm ended \(kernel panic\).*Bad file format.*kill init!/);
   t.match(crashed.events, [{ what: "guest-exited" }]);
 });
+
+await t.test("a failed start notes that glibc has refused the processor", async (t) => {
+  const eventsAfter = (line: string): object[] => {
+    const { supervisor, events } = new Boot();
+    supervisor.takeOutput(line);
+    supervisor.takeExit({ how: "exit status 127", hasExitStatus: true });
+    return events;
+  };
+  for (const line of [
+    "db | Fatal glibc error: CPU does not support x86-64-v3",
+    "db | /lib64/libc.so.6: CPU ISA level is lower than required",
+  ])
+    t.match(eventsAfter(line), [{ what: "guest-not-started", isProcessorRefused: true }]);
+  t.notMatch(eventsAfter("db | sh: mongod: not found"), [{ isProcessorRefused: true }]);
+});
