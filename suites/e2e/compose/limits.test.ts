@@ -19,7 +19,7 @@ const QUESTION = `--rtt ${RTT_MS}ms --objective requestp50<${OBJECTIVE_MS}ms`;
 /** A limit is a link that was tried. Below this share of the true one it is only a lower bound. */
 const LOCATED_SHARE = 0.75;
 
-await t.test("its round trips are counted, and its limit is tried", options, async (t) => {
+await t.test("its round trips are counted, and its limit is tried", { ...options }, async (t) => {
   const { exitCode, stdout, stderr } = await faultline(`${LINE} ${QUESTION}`, copyOfGuestbook(t))
     .ended;
   t.equal(exitCode, 0, "exit status", { stdout, stderr });

@@ -58,28 +58,24 @@ await fullSizeTest("a cancelled workflow leaves a report", { ...options }, async
   await inProject(cwd, "init --guest ./compose.yml --workload ./requests.http");
   const steps = scriptsOf(cwd, "faultline-failover.yml", "failover");
   const { run } = steps.find((step) => step.run.includes("faultline run")) ?? {};
-  writeFileSync(join(cwd, "step.sh"), `PATH=$PWD/bin:$PATH\n${run}\n`);
+  writeFileSync(join(cwd, "step.sh"), `echo $$\nPATH=$PWD/bin:$PATH\n${run}\n`);
   const running = background("bash", ["-e", "step.sh"], cwd);
   t.teardown(() => running.stop());
-  const listProjects = () => docker("ps", "--format", "{{.Names}}", "--filter", "name=-host-a");
-  const others = await listProjects();
-  const project = await waitFor(
-    async () => (await listProjects()).split("\n").find((name) => !others.includes(name)),
-    () => "a host's container",
-    300_000,
-  ).then((name) => name.replace(/-host-a.*/, ""));
-  await waitFor(
-    async () => (await docker("logs", `${project}-host-b-1`)).includes('"member":"app"'),
-    () => "a failover",
-    300_000,
-  );
+  // A project's name has the id of its process, which is the shell's only after an `exec`.
+  const filter = `name=-${await running.prints(/^\d+(?=\n)/)}-....-controller`;
+  const findController = () => docker("ps", "--format", "{{.Names}}", "--filter", filter);
+  const controller = await waitFor(findController, () => "the controller", 300_000);
+  const project = controller.replace(/-controller$/, "");
+  const grep = ["busybox", "grep", "-m1", "injected", "/state/runs/latest/events.ndjson"];
+  const findFault = () => docker("exec", controller, ...grep).catch(() => pause(500));
+  await waitFor(findFault, () => "a failover");
   for (const [signal, waitMs] of CANCELLATION) {
     running.signal(signal);
     await Promise.race([running.ended, pause(waitMs)]);
   }
   const { exitCode, stderr } = await running.ended;
   t.equal(exitCode, 130, "exit status", { stderr });
-  t.match(readFileSync(join(cwd, "results/failover/report.html"), "utf8"), "level2/kill-active");
+  t.match(readFileSync(join(cwd, "results/failover/report.html"), "utf8"), "after 0 of 2 runs");
   t.match(readFileSync(join(cwd, "results/failover/summary.json"), "utf8"), '"interrupted after');
   t.ok(await waitFor(async () => (await leftOf(project)).length === 0), "and no container");
 });
