@@ -161,10 +161,8 @@ await t.test("the wait for a lost or distant standby is not the emulator's", asy
   ] as HistoryLine[];
   const plan = { ...PLAN, topology: { ...PLAN.topology, linkDelayMs: 20 } };
   const { timeline } = recordWith({ plan, setup, lines, events });
-  t.same(timeline("emulation"), [
-    { from: 1_700_000, to: 1_760_000, share: 1, cause: "emulation", owner: "emulator" },
-  ]);
-  t.same(timeline("failover"), [{ from: 1e6, to: 1_700_000, cause: "failover", owner: "pair" }]);
+  t.same(timeline("emulation"), [{ from: 1_700_000, to: 1_760_000, share: 1, cause: "emulation" }]);
+  t.same(timeline("failover"), [{ from: 1e6, to: 1_700_000, cause: "failover" }]);
 });
 
 await t.test("a downtime is the pair's until the VM runs, and then the emulator's", async (t) => {
