@@ -89,18 +89,19 @@ await t.test(
 );
 
 // `RELEASE` changes the job's command. At Level 3 the boot that noticed that outlasts the takeover.
-for (const [level, name, seed] of [
-  [2, "stack", "completed"],
-  [3, "checkpointed-stack", "completed with a new writable layer"],
+for (const [level, release, name, seed] of [
+  [2, "114a130d", "stack", "completed"],
+  [2, "6d5c1ea6", "stack", "completed"],
+  [3, "114a130d", "checkpointed-stack", "completed with a new writable layer"],
 ] as const) {
   await t.test(
-    `a whole stack's faultline.yml of 0.10.0 runs with this image at Level ${level}, without init`,
+    `a whole stack's faultline.yml of ${release} runs with this image at Level ${level}, without init`,
     { skip, timeout: 600_000 },
     async (t) => {
       const faultline = t.fixture("symlink", packageRoot());
-      const folder = t.testdir({ ...unpacked(`114a130d/${name}`), node_modules: { faultline } });
+      const folder = t.testdir({ ...unpacked(`${release}/${name}`), node_modules: { faultline } });
       const fixture = join(folder, "volume");
-      unpackData(fixture, `114a130d/${name}-volume`);
+      unpackData(fixture, `${release}/${name}-volume`);
       const stack = new ProtectedStack(folder);
       Object.assign(stack.env, { FAULTLINE_IMAGE: runImage(), RELEASE: "this" });
       try {
@@ -117,9 +118,9 @@ for (const [level, name, seed] of [
         await stack.up();
         const active = await stack.redundant();
         const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
-        t.equal(await askGuest(at, "GET", "written-by"), "114a130d");
+        t.equal(await askGuest(at, "GET", "written-by"), release);
         await stack.compose(`kill host-${active}`);
-        t.equal(await eventually(() => askGuest(at, "GET", "written-by")), "114a130d");
+        t.equal(await eventually(() => askGuest(at, "GET", "written-by")), release);
         const members = new RegExp(`db healthy, seed ${seed}, cache running`);
         t.ok(await eventually(async () => members.test(flat(await stack.faultline("status")))));
         t.match(await stack.faultline("status"), `vm1 at level ${level}`);
