@@ -11,12 +11,13 @@
 
 import type { AimEvents } from "./aim-events.ts";
 import type { DivergenceSample } from "./divergence.ts";
-import type { BootPlan, MemberChange, VolumeDamage } from "./members.ts";
+import type { GuestEvents } from "./guest-events.ts";
 import type { CallPeriod, OwnCalls } from "./own-calls.ts";
 import type { Hit, Traffic } from "./traffic.ts";
 
 export interface EventFields
   extends HarnessEvents,
+    GuestEvents,
     ProcessEvents,
     HostEvents,
     AimEvents,
@@ -120,60 +121,6 @@ interface HarnessEvents {
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
-  /** A native guest. An image has the `mount` `kvm`, or `tcg` if it is emulated. For a checkpointed VM, `guest-accelerator` overrides that. */
-  guest: {
-    name: string;
-    version: string | null;
-    mount: "loop" | "fuse2fs" | "kvm" | "tcg";
-    isCheckpointed?: boolean;
-    data?: string;
-  };
-  /** The services around a protected one, and their site. That is null if they were not started. */
-  application: { services: readonly string[]; site: "a" | "b" | null };
-  /** At each boot of a checkpointed VM. Null: it must use KVM, and cannot. */
-  "guest-accelerator": { accelerator: "kvm" | "tcg" | null; proofFailure?: string };
-  /** A standby was to use KVM, and cannot. It will not take over a VM that runs with KVM. */
-  "standby-without-kvm": { why: string };
-  /** A checkpointed VM has called this name or address outside itself, and was refused. */
-  "guest-outgoing": { target: string };
-  "guest-load": { isBusy: boolean; busyShare?: number };
-  /**
-   * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
-   * `status` is that of its exit. Each boot begins with `waiting`, and each start leaves the
-   * member's health unknown. `left-down`: this boot will not start it.
-   */
-  "guest-member": MemberChange;
-  /** The run has waited for the members. `logs` has the last lines of those that are not up. */
-  "members-awaited": {
-    outcome: "up" | "overdue" | "not-served";
-    logs: readonly { member: string; lines: readonly string[] }[];
-  };
-  /** A native guest's page cache was written back, unless that took too long. `fromAtUs`: after a fault. */
-  "written-back": { isDone: boolean; fromAtUs?: number };
-  "files-damaged": VolumeDamage;
-  /** Only in records of 0.11.0: a reboot lost or emptied so many files that were written under load. */
-  "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
-  /** The guest's files could not be listed, so `files-damaged` may be missing. */
-  "files-not-listed": { when: "before" | "after" };
-  /** At each boot of a compose guest: what its takeovers do. */
-  "guest-boot": BootPlan;
-  /** Why a compose guest is about to end. node/native/boot-failures.ts lists the codes. */
-  "guest-failed": { code: string; member?: string; hint: string };
-  /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
-  "guest-data": { outside: readonly string[] };
-  /** The files that an isolated program wrote outside the volume. */
-  "guest-files": { host: string; count: number; latest: readonly string[] };
-  /** At the end of the fault phase: a native guest's last line, and its commonest error since it served. */
-  "guest-log": { host: string; last: string; error?: string; count?: number };
-  /** A native guest's last lines before the fault of `atInjectUs`, and its first ones after it. */
-  "guest-log-around": {
-    host: string;
-    atInjectUs: number;
-    before: readonly string[];
-    after: readonly string[];
-  };
-  /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
-  fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
   /** The primary gave up its role, and got it back before any other node took it. */
   "re-elected": { host: string };
