@@ -65,21 +65,20 @@ function addInit(program: Command, shell: Shell): void {
       }
       const project = resolve(shell.cwd, folder);
       const { writeStarter, writeStackStarter } = await import("./init/starter.ts");
-      const { renderInit } = await import("./init/output.ts");
+      const { fitsOn, renderInit } = await import("./init/output.ts");
+      const isVerbose = flags.verbose === true;
       const {
         files,
         commands,
         notes = [],
       } = system === undefined
         ? writeStarter(project)
-        : await writeStackStarter(project, system, shell);
+        : await writeStackStarter(project, system, shell, fitsOn(shell.outScreen, isVerbose));
       const next = [
         "Add .faultline/ (run records) to .gitignore. Then try:",
         ...(folder === "." ? [] : [`  cd ${quoted(folder)}`]),
         ...commands.map((command) => `  ${command}`),
       ];
-      shell.out(
-        renderInit({ files, notes, commands: next }, shell.outScreen, flags.verbose === true),
-      );
+      shell.out(renderInit({ files, notes, commands: next }, shell.outScreen, isVerbose));
     });
 }

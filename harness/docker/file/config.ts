@@ -137,7 +137,10 @@ export async function readConfig(
   return parsed.output;
 }
 
-/** The variables that the files use without a default, and that Compose replaces with nothing. */
+/**
+ * The variables that the files use without a default, and that Compose replaces with nothing. A name
+ * may be the rest of a password after a dollar sign in an env file, so do not print it unchecked.
+ */
 export async function readUnsetVariables(
   command: CommandLine,
   files: readonly string[],

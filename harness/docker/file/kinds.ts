@@ -124,7 +124,8 @@ export function isTask(node: StackNode): boolean {
 
 /**
  * Whether a test without this service would miss the user's application. That is a service of no
- * other kind which has its own build, or which depends on or names a store.
+ * other kind which has its own build or a data volume, which depends on or names a store, or which
+ * is the only such service that keeps running.
  */
 export function isApplication(service: string, nodes: readonly StackNode[]): boolean {
   const node = nodes.find((other) => other.service === service);
@@ -133,5 +134,10 @@ export function isApplication(service: string, nodes: readonly StackNode[]): boo
   const used = [...node.dependsOn, ...words];
   const stores = nodes.filter((other) => kindOf(other) === "store");
   const hasStore = stores.some(({ aliases }) => aliases.some((name) => used.includes(name)));
-  return node.config.build !== undefined || hasStore;
+  const hasData = node.config.volumes.some(
+    (mount) => mount.type === "volume" && mount["read_only"] !== true,
+  );
+  const candidates = nodes.filter((other) => kindOf(other) === "app" && !isTask(other));
+  const isOnly = !isTask(node) && candidates.every((other) => other.service === service);
+  return node.config.build !== undefined || hasStore || hasData || isOnly;
 }

@@ -1,10 +1,12 @@
 /** The request file and the workflow of `init --guest`. */
 import { execFileSync } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import t from "tap";
+import * as v from "valibot";
 import { parse } from "yaml";
 import { writeGuestStarter } from "../../../chaos/cli/start/init/guest-starter.ts";
+import { renderInit } from "../../../chaos/cli/start/init/output.ts";
 import { projectAt } from "../../../chaos/cli/start/init/project.ts";
 import { writeStarter } from "../../../chaos/cli/start/init/starter.ts";
 import {
@@ -12,6 +14,10 @@ import {
   pairWorkflow,
   stackWorkflow,
 } from "../../../chaos/cli/start/init/workflows.ts";
+import { configSchema } from "../../../harness/docker/file/deployment.ts";
+import { isApplication } from "../../../harness/docker/file/kinds.ts";
+import { nodesOf } from "../../../harness/docker/file/stack.ts";
+import type { Screen } from "../../../reports/support/screen.ts";
 import { guestOf } from "../../support/compose-guest.ts";
 import { scriptsOf } from "../../support/workflow.ts";
 
@@ -34,13 +40,13 @@ function runStepIn(cwd: string, name = "faultline-failover.yml") {
 
 await t.test("a stack gets a starter, and a workflow that compares two faults", async (t) => {
   const cwd = t.testdir({ ".git": {} });
-  const { files, notes, details } = await init(cwd, STACK);
+  const { files, advice, details } = await init(cwd, STACK);
   t.same(files, [
     { path: "requests.http", state: "created" },
     { path: WORKFLOW, state: "created" },
   ]);
   t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://app:8080/");
-  t.match([...notes, ...details].join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
+  t.match([...advice, ...details].join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
   t.match(
     runStepIn(cwd)?.run,
     /^exec faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
@@ -66,11 +72,39 @@ await t.test("the user's files are kept, and a workflow with other flags is name
   const before = readFileSync(join(cwd, WORKFLOW), "utf8");
   const again = await init(cwd, STACK);
   t.match(again.files, [{ state: "kept" }, { state: "kept" }]);
-  t.notMatch(again.notes.join(), /FILL_IN|delete it/);
+  t.notMatch([...again.notes, ...again.advice].join(), /FILL_IN|delete/i);
   const other = await init(cwd, STACK, "compose.yml", { workload: "http://app:8080/" });
   t.match(other.notes.join(), /may not run with .* http:\/\/app:8080\/.*delete it/);
   t.equal(readFileSync(join(cwd, "requests.http"), "utf8"), "mine");
   t.equal(readFileSync(join(cwd, WORKFLOW), "utf8"), before);
+});
+
+await t.test("a kept workflow whose run misses the runner's signal is named", async (t) => {
+  const cwd = t.testdir({ ".git": {} });
+  await init(cwd, STACK);
+  t.notMatch((await init(cwd, STACK)).notes.join(), "after a timeout");
+  const path = join(cwd, WORKFLOW);
+  writeFileSync(path, readFileSync(path, "utf8").replace("exec faultline", "faultline"));
+  t.match((await init(cwd, STACK)).notes.join(), "uploads its report after a timeout");
+});
+
+await t.test("a note that does not fit hides no later one", async (t) => {
+  const output = { files: [], notes: ["first", "long ".repeat(400), "last"], commands: [] };
+  const screen = { width: 80 } as Screen;
+  t.match(renderInit(output, screen, false), "- first\n- last\n- For 1 more warning,");
+  t.match(renderInit(output, screen, true), /first.*long.*last\s*$/s);
+});
+
+await t.test("a prebuilt image is the application if it has data, or is alone", async (t) => {
+  const counts = (services: Record<string, object>) =>
+    isApplication("shop", nodesOf(v.parse(configSchema, { name: "shop", services })));
+  const shop = { image: "shop" };
+  const other = { image: "other" };
+  const volume = { type: "volume", source: "data", target: "/data" };
+  t.ok(counts({ ...DATABASE, shop, migrate: other }));
+  t.ok(counts({ shop: { ...shop, volumes: [volume] }, other }));
+  t.notOk(counts({ shop: { ...shop, volumes: [{ ...volume, read_only: true }] }, other }));
+  t.notOk(counts({ ...DATABASE, shop, other }));
 });
 
 await t.test("a database without an application runs under its own client", async (t) => {

@@ -2,10 +2,7 @@
 import { basename, delimiter, relative } from "node:path";
 import { describeBoot } from "../../../../harness/check/native/boot.ts";
 import { bootPlanOf } from "../../../../harness/guests/compose/manifest/boot-plan.ts";
-import {
-  manifestOf,
-  notesOnUnusedSettings,
-} from "../../../../harness/guests/compose/plan/launch.ts";
+import { manifestOf } from "../../../../harness/guests/compose/plan/launch.ts";
 import { leftOutPortsOf } from "../../../../harness/guests/compose/plan/member-ports.ts";
 import { mountsOf, notesOnOverlaps } from "../../../../harness/guests/compose/plan/mounts.ts";
 import type { PortPlan } from "../../../../harness/guests/compose/plan/ports.ts";
@@ -63,7 +60,6 @@ export function warningsOn(guest: ComposeGuest): readonly string[] {
     ...(guest.level === 1 ? [inPool] : []),
     ...guest.members.flatMap((member) => notesOnMember(member, guest)),
     ...notesOnOverlaps(guest),
-    ...notesOnUnusedSettings(guest),
   ];
 }
 

@@ -1,9 +1,8 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
-import { readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { isApplication } from "../../../../harness/docker/file/kinds.ts";
 import { refusedServicesOf } from "../../../../harness/docker/file/refusals.ts";
-import { sourcesOf } from "../../../../harness/docker/file/sources.ts";
+import { contentOf, sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import { applicationOf } from "../../../../harness/guests/compose/project/application.ts";
 import type { ComposeGuest, Level } from "../../../../harness/guests/compose/read/members.ts";
@@ -36,6 +35,14 @@ const NO_REQUESTS =
 
 const LIVE_REQUESTS = `To measure the application in the live cluster too, run init again with --workload. The cluster then keeps sending the write in ${REQUESTS_FILE}.`;
 
+const OLD_WORKFLOW = "Delete the kept workflow to get one that uploads its report after a timeout.";
+
+interface GuestStarter extends Required<Starter> {
+  /** On the request file. It matters less than the notes. */
+  readonly advice: readonly string[];
+  readonly details: readonly string[];
+}
+
 type Part = Required<Omit<Starter, "commands">>;
 
 /**
@@ -47,7 +54,7 @@ type Part = Required<Omit<Starter, "commands">>;
 export async function writeGuestStarter(
   { service, workload: given, flags = [], level = 2, envFiles = [] }: GuestChoices,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
-): Promise<Required<Starter> & { readonly details: readonly string[] }> {
+): Promise<GuestStarter> {
   const folder = dirname(service.file);
   const unfit = dispensableUnfitOf(service);
   const nodes = nodesOf(service.config).filter(
@@ -84,20 +91,22 @@ export async function writeGuestStarter(
     files: [...shared, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
     privateFiles: [...overrides, ...sources.privateFiles, ...requests.flatMap(settingsBeside)],
   };
-  const parts = [
-    ...(isOffered ? [orNote("request file", offerRequests)] : []),
-    orNote("workflow", () => addWorkflow(folder, flagsIn(folder), needed, { level, envFiles })),
-  ];
+  const offer = isOffered ? orNote("request file", offerRequests) : { files: [], notes: [] };
+  const workflow = orNote("workflow", () =>
+    addWorkflow(folder, flagsIn(folder), needed, { level, envFiles }),
+  );
   const words = ["faultline", "run", FAILOVER_SCENARIOS[level][0], ...flagsIn(cwd)];
   return {
-    files: parts
-      .flatMap(({ files }) => files)
-      .map(({ path, state }) => ({ path: relative(cwd, join(folder, path)), state })),
+    files: [...offer.files, ...workflow.files].map(({ path, state }) => ({
+      path: relative(cwd, join(folder, path)),
+      state,
+    })),
     notes: [
       ...(workload === undefined ? [NO_REQUESTS] : notesOnRun(service, unfit)),
-      ...parts.flatMap(({ notes }) => notes),
+      ...workflow.notes,
       ...notesOnProfiles(service),
     ],
+    advice: offer.notes,
     details: isOffered ? [LIVE_REQUESTS] : [],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };
@@ -138,23 +147,24 @@ function addWorkflow(
   const project = projectAt(folder);
   const files = createAll(folder, guestWorkflow(project, flags, level, envFiles));
   const lines = [flags.map(quoted).join(" "), ...envFieldsOf(project, envFiles)];
-  const stale = files
+  const kept = files
     .filter(({ state }) => state === "kept")
-    .flatMap(({ path }) => lines.filter((line) => !hasLine(join(folder, path), line)))
+    .map(({ path }) => contentOf(join(folder, path)));
+  const old = kept.some((text) => !text.includes("exec faultline run")) ? [OLD_WORKFLOW] : [];
+  const stale = kept
+    .flatMap((text) => lines.filter((line) => !hasLine(text, line)))
     .map(
       (line) => `The workflow was kept, and may not run with ${line}. To replace it, delete it.`,
     );
   const all = [...needed.files, ...files.map(({ path }) => join(folder, path))];
-  return { files, notes: [...stale, ...notesOnCheckout(project, { ...needed, files: all })] };
+  return {
+    files,
+    notes: [...stale, ...old, ...notesOnCheckout(project, { ...needed, files: all })],
+  };
 }
 
-function hasLine(path: string, wanted: string): boolean {
-  try {
-    const lines = readFileSync(path, "utf8").split("\n");
-    return lines.some((line) => line.trim() === wanted);
-  } catch {
-    return false;
-  }
+function hasLine(text: string, wanted: string): boolean {
+  return text.split("\n").some((line) => line.trim() === wanted);
 }
 
 function orNote(name: string, write: () => Part): Part {

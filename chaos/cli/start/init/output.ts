@@ -6,6 +6,7 @@ import { type Screen, wrap } from "../../../../reports/support/screen.ts";
 
 const LINES_MAX = 20;
 const FILES_MAX = 5;
+const LIST_LINES_MAX = 2;
 
 export interface InitOutput {
   readonly files: readonly { readonly path: string; readonly state: string }[];
@@ -15,6 +16,13 @@ export interface InitOutput {
   readonly details?: readonly string[];
   /** The last lines, which are not wrapped. */
   readonly commands: readonly string[];
+}
+
+/** Whether a note that lists names is short enough to print. */
+export type Fits = (note: string) => boolean;
+
+export function fitsOn({ width }: Screen, isVerbose: boolean): Fits {
+  return (note) => isVerbose || wrap(note, width - 2).length <= LIST_LINES_MAX;
 }
 
 export function renderInit(output: InitOutput, { width }: Screen, isVerbose: boolean): string {
@@ -32,11 +40,12 @@ export function renderInit(output: InitOutput, { width }: Screen, isVerbose: boo
   const listed = files.map(({ state, path }) => `${state} ${path}`);
   if (isVerbose) return `${compose(listed, [...notes, ...details]).join("\n")}\n`;
   const head = listed.length > FILES_MAX ? summaryOf(files) : listed;
-  const showing = (count: number): readonly string[] =>
-    compose(head, [...notes.slice(0, count), ...restOf(notes.length - count, details.length)]);
-  let count = notes.length;
-  while (count > 0 && heightOf(showing(count), width) > LINES_MAX) count -= 1;
-  return `${showing(count).join("\n")}\n`;
+  const showing = (shown: readonly string[]): readonly string[] =>
+    compose(head, [...shown, ...restOf(notes.length - shown.length, details.length)]);
+  const fitting: string[] = [];
+  for (const note of notes)
+    if (heightOf(showing([...fitting, note]), width) <= LINES_MAX) fitting.push(note);
+  return `${showing(fitting).join("\n")}\n`;
 }
 
 function restOf(notes: number, details: number): readonly string[] {

@@ -16,6 +16,7 @@ import { loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { notesOnCheckout } from "./checkout.ts";
+import type { Fits } from "./output.ts";
 import { type Project, packageAt, projectAt } from "./project.ts";
 import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
 import { notesOnUnset } from "./surroundings.ts";
@@ -108,6 +109,7 @@ export async function writeStackStarter(
   folder: string,
   system: string,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
+  fits: Fits,
 ): Promise<Starter> {
   if (!isModulePath(system) || systemOf({ system }).stack === undefined) {
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
@@ -150,7 +152,7 @@ export async function writeStackStarter(
   ];
   const privateFiles = [...sources.privateFiles, ...settingsBeside(join(folder, REQUESTS_FILE))];
   const missed = notesOnCheckout(project, { files: needed, privateFiles });
-  const unset = await notesOnUnset({ files: stack?.files ?? [], envFile }, env);
+  const unset = await notesOnUnset({ files: stack?.files ?? [], envFile }, env, fits);
   return { files: written, commands: [commandOf()], notes: [...unset, ...notes, ...missed] };
 }
 

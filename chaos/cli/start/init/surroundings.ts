@@ -11,21 +11,47 @@ import { type Model, readModel } from "../../../../harness/docker/file/model.ts"
 import { type Given, sourcesOf } from "../../../../harness/docker/file/sources.ts";
 import type { GuestSource } from "../../../../harness/guests/compose/read/source.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
+import type { Fits } from "./output.ts";
 
 const CHOICES = ["COMPOSE_FILE", "COMPOSE_PROFILES", "COMPOSE_ENV_FILES", "COMPOSE_PATH_SEPARATOR"];
+
+const DOLLAR_SIGN =
+  "A value in an env file has a dollar sign, which Compose reads as an unset variable. Single quotes around the value prevent that.";
 
 export async function notesOnUnset(
   { files, envFile }: Given,
   env: Env,
+  fits: Fits,
 ): Promise<readonly string[]> {
   const program = await findComposeProgram(env);
   const command = [...program, ...envFile.flatMap((path) => ["--env-file", path])] as const;
-  return describeUnset(await readUnsetVariables(command, files, env));
+  const unset = await readUnsetVariables(command, files, env);
+  return describeUnset(unset, variablesIn({ files, envFile }, env), fits);
 }
 
-function describeUnset(names: readonly string[]): readonly string[] {
-  if (names.length === 0) return [];
-  return [`Not set, and so empty: ${names.join(", ")}. Use .env, or give --env-file.`];
+/** @param written the compose files' variables. Any other name may be part of a password. */
+function describeUnset(
+  unset: readonly string[],
+  written: readonly string[],
+  fits: Fits,
+): readonly string[] {
+  const names = unset.filter((name) => written.includes(name));
+  const naming = (count: number): string => {
+    const more = count < names.length ? ` and ${names.length - count} more` : "";
+    return `Not set, and so empty: ${names.slice(0, count).join(", ")}${more}. Use .env, or give --env-file.`;
+  };
+  let count = names.length;
+  while (count > 1 && !fits(naming(count))) count -= 1;
+  return [
+    ...(names.length === 0 ? [] : [naming(count)]),
+    ...(names.length < unset.length ? [DOLLAR_SIGN] : []),
+  ];
+}
+
+/** The names of the variables in the text of the compose files. */
+function variablesIn(given: Given, env: Env): readonly string[] {
+  const { text } = sourcesOf(given, env);
+  return [...new Set(text.replaceAll("$$", "").match(/(?<=\$\{?)[A-Za-z_]\w*/g))].sort();
 }
 
 /**
@@ -35,15 +61,17 @@ function describeUnset(names: readonly string[]): readonly string[] {
 export async function notesOnSurroundings(
   guest: GuestSource,
   env: Env,
-  kept: Env = {},
+  kept: Env,
+  fits: Fits,
 ): Promise<readonly string[]> {
   const { named, listed, cwd, laterFiles } = guest;
   const folder = dirname(guest.file);
   const shown = (paths: readonly string[]): string =>
     paths.map((it) => relative(cwd, it)).join(", ");
   const later = `Faultline does not read the files that follow faultline.yml: ${shown(laterFiles)}. Put one that changes your own services before it.`;
+  const unset = await readUnsetVariables(guest.compose, guest.files, env);
   const notes = [
-    ...describeUnset(await readUnsetVariables(guest.compose, guest.files, env)),
+    ...describeUnset(unset, variablesIn({ files: guest.files, envFile: [] }, env), fits),
     ...(laterFiles.length === 0 ? [] : [later]),
   ];
   const set = CHOICES.filter((name) => env[name] !== kept[name]);
@@ -80,8 +108,7 @@ async function variablesThatDiffer(
   ...both: readonly [readonly [Model, Env], readonly [Model, Env]]
 ): Promise<readonly string[]> {
   const [[{ files }, shellEnv]] = both;
-  const { text } = sourcesOf({ files, envFile: [] }, shellEnv);
-  const names = [...new Set(text.replaceAll("$$", "").match(/(?<=\$\{?)[A-Za-z_]\w*/g))].sort();
+  const names = variablesIn({ files, envFile: [] }, shellEnv);
   const folder = dirname(files[0] ?? "");
   const [here = [], there = []] = await Promise.all(
     both.map(([{ compose }, env]) => readVariables(compose, folder, names, env)),

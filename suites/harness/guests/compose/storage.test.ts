@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { warningsOn } from "../../../../chaos/cli/start/init/guest-notes.ts";
+import { notesOnUnusedSettings } from "../../../../harness/guests/compose/plan/launch.ts";
 import { mountsOf, problemsOfMounts } from "../../../../harness/guests/compose/plan/mounts.ts";
 import { volumesOf } from "../../../../harness/guests/compose/plan/volumes.ts";
 import { resolveIn } from "../../../../harness/guests/compose/prepare/member.ts";
@@ -118,8 +119,10 @@ await t.test("a bind mount is replaced, overlaid, copied or only read", async (t
     ],
     "members see each other's changes, and an application keeps the user's files",
   );
-  const notes = (db: object): string =>
-    warningsOn(single(db, { ...POSTGRES, ExposedPorts: ["7001"] })[1]).join(" ");
+  const notes = (db: object): string => {
+    const [, guest] = single(db, { ...POSTGRES, ExposedPorts: ["7001"] });
+    return [...warningsOn(guest), ...notesOnUnusedSettings(guest)].join(" ");
+  };
   t.match(notes(bind("full", "/data/certs")), "without your files: /data/certs.");
   t.notMatch(notes(bind("full", "/data/certs", { read_only: true })), "/data/certs");
   t.match(

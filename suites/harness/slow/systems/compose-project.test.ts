@@ -23,12 +23,18 @@ if (skip === false) await useFakeEngine(join(root, "bin"));
 
 const DB = "db: { image: postgres:18, environment: { POSTGRES_PASSWORD: Zq-main-7 } }";
 const APP = "image: shop, ports: [8080:8080]";
+/** Git must accept it, or it would apply this project's .gitignore to the files. */
+const REPOSITORY = {
+  ".git/HEAD": "ref: refs/heads/main\n",
+  ".git/objects/.keep": "",
+  ".git/refs/.keep": "",
+};
 let count = 0;
 
 function project(files: Readonly<Record<string, string>>): string {
   count += 1;
   const folder = join(root, `project-${count}`);
-  for (const [path, text] of Object.entries({ ".git/HEAD": "", ...files })) {
+  for (const [path, text] of Object.entries({ ...REPOSITORY, ...files })) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);
   }
@@ -101,7 +107,7 @@ await t.test("only active services count, and an optional one may be off", optio
   seed: { image: shop, profiles: [demo], env_file: absent.env, depends_on: [db] }`,
   });
   const { out, services } = await init(cwd, "--guest ./compose.yml --without seed --verbose");
-  t.match(out, /app, db will run.*localhost:8080.*profiles are off: seed/);
+  t.match(out, /app, db will run.*profiles are off: seed.*localhost:8080/);
   t.notOk(services["host-a"]?.depends_on["seed"]);
   writeFileSync(join(cwd, ".env"), "");
   t.match((await init(cwd, "--guest ./compose.yml#db,app")).out, "db, app will run");
@@ -275,6 +281,38 @@ await t.test("an unset variable is named, and --env-file sets it", options, asyn
   process.env["COMPOSE_ENV_FILES"] = join(cwd, "ci/settings.env");
   t.teardown(() => void delete process.env["COMPOSE_ENV_FILES"]);
   t.match((await init(cwd)).out, "would get other values of DB_PASSWORD.");
+});
+
+await t.test("no part of a password is named as an unset variable", options, async (t) => {
+  const files = {
+    "compose.yml": `services:
+  db: { image: postgres:18, environment: { POSTGRES_PASSWORD: $DB_PASSWORD, A: $MAIL } }`,
+  };
+  for (const flag of ["--guest", "--system"]) {
+    const outputWith = async (password: string) => {
+      const cwd = project({ ...files, ".env": `DB_PASSWORD=${password}` });
+      return (await inProject(cwd, `init ${flag} ./compose.yml`)).out;
+    };
+    const bare = await outputWith("pa$Zqtail9");
+    t.notMatch(bare, "Zqtail9");
+    t.match(bare, /empty: MAIL\..*has a dollar sign/s);
+    t.notMatch(await outputWith("'pa$Zqtail9'"), /Zqtail9|dollar sign/);
+  }
+});
+
+await t.test("many unset variables hide no warning about data", options, async (t) => {
+  const names = Array.from({ length: 30 }, (_, index) => `$PROVIDER_SETTING_${index + 10}`);
+  const cwd = project({
+    "compose.yml": `services:
+  db: { image: postgres:18, volumes: [./data:/var/lib/postgresql] }
+  app: { ${APP}, environment: { ALL: ${names.join(" ")} } }`,
+    "data/PG_VERSION": "18",
+  });
+  const brief = await init(cwd);
+  t.ok(brief.lines <= 20, `${brief.lines} lines`);
+  t.match(brief.out, /empty: PROVIDER_SETTING_10, .* and \d+ more\..*bind mounts/);
+  const { out } = await init(cwd, "--guest ./compose.yml --verbose");
+  t.match(out, /PROVIDER_SETTING_39\. .*bind mounts.*seems to be at/);
 });
 
 await t.test("the output has 20 lines at most, and --verbose the rest", options, async (t) => {
