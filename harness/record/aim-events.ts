@@ -10,8 +10,11 @@ export interface AimEvents {
   /** The guest's disk stands still. `blocks` are those of the last flush that is durable. */
   "flush-held": { blocks: readonly number[]; wallMs: number };
   "flush-hold-expired": None;
-  /** This time says nothing about the service. With `isHold` the probe ran, and a flush was held. */
-  "aim-pause": { fromAtUs: number; toAtUs: number; isHold: boolean };
+  /**
+   * This time says nothing about the service. With `isHold` the probe ran, and a flush was held.
+   * Otherwise it stopped sending at `stoppedAtUs`, and its last write had ended at `fromAtUs`.
+   */
+  "aim-pause": { fromAtUs: number; toAtUs: number; isHold: boolean; stoppedAtUs?: number };
   /**
    * The fault of that instant came after this flush, counted from 1. A write takes `flushes`.
    * `isAlone`: one write was in flight. Otherwise the count began at a random instant under load.

@@ -119,6 +119,8 @@ export const LONE_COMMANDS = ["pause", "write", "resume"] as const;
 export type LoneCommand = (typeof LONE_COMMANDS)[number];
 
 export interface LoneStatus {
+  /** When the probe stopped sending. */
+  readonly stoppedAt: Micros;
   /** When the probe's own writes had ended. */
   readonly pausedAt: Micros;
   /** What the next write will store. */

@@ -8,19 +8,33 @@ import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../recor
 import type { Operation } from "../shared/operations.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 
-export interface Pause extends Gap {
+interface RecordedPause extends Gap {
+  /** When the probe stopped sending, if it did. The pause begins once its writes have ended. */
+  readonly stoppedAt?: Micros;
+}
+
+export interface Pause extends RecordedPause {
   /** The longest that an outage can have been which began or ended unseen in this pause. */
   readonly hidden: Gap | null;
 }
 
-export function pausesIn(events: readonly RunEvent[]): readonly Gap[] {
+export function pausesIn(events: readonly RunEvent[]): readonly RecordedPause[] {
   const isPause = (event: RunEvent): boolean =>
     event.what === "audit-pause" ||
     event.what === "aim-pause" ||
     (event.what === "written-back" && "fromAtUs" in event);
-  return events
-    .filter(isPause)
-    .map((event) => ({ from: Number(event["fromAtUs"]), to: Number(event["toAtUs"] ?? event.at) }));
+  return events.filter(isPause).map((event) => ({
+    from: Number(event["fromAtUs"]),
+    to: Number(event["toAtUs"] ?? event.at),
+    ...("stoppedAtUs" in event && { stoppedAt: Number(event["stoppedAtUs"]) }),
+  }));
+}
+
+/** The periods in which the probe sent nothing, in order. */
+export function stopsIn(events: readonly RunEvent[]): readonly Gap[] {
+  return pausesIn(events).flatMap(({ stoppedAt, to }) =>
+    stoppedAt === undefined ? [] : { from: stoppedAt, to },
+  );
 }
 
 /**
@@ -30,7 +44,7 @@ export function pausesIn(events: readonly RunEvent[]): readonly Gap[] {
  * @param noiseUs a longer silence is an outage
  */
 export function pausesOf(
-  pauses: readonly Gap[],
+  pauses: readonly RecordedPause[],
   sent: readonly Operation[],
   changes: readonly Micros[],
   noiseUs: Micros,
@@ -45,12 +59,19 @@ export function pausesOf(
   return pauses.flatMap((pause) => {
     const last = served.findLast(({ to }) => to <= pause.from) ?? { from: 0, to: 0 };
     const nextAck = served.find(({ to }) => to >= pause.to)?.to ?? Infinity;
-    const wasDown = isSilent({ from: last.to, to: pause.from }) || hasChange(last.from, pause.from);
+    const { stoppedAt = pause.from } = pause;
+    const wasDown = isSilent({ from: last.to, to: stoppedAt }) || hasChange(last.from, pause.from);
+    // A last write that hung may be a single one, or the start of an outage.
+    const mayBeDown =
+      isSilent({ from: last.to, to: pause.from }) &&
+      sent.findLast(({ invokedAt }) => invokedAt <= stoppedAt)?.end.kind !== "ok";
     // A fault that follows the pause explains the silence after it.
     const nextChange = wasDown ? Infinity : (changes.find((at) => at >= pause.to) ?? Infinity);
     const staysDown = isSilent({ from: pause.to, to: Math.min(nextAck, nextChange) });
-    if (wasDown && staysDown) return [];
-    return { ...pause, hidden: wasDown || staysDown ? { from: last.to, to: nextAck } : null };
+    if ((wasDown || mayBeDown) && staysDown) return [];
+    if (wasDown || staysDown) return { ...pause, hidden: { from: last.to, to: nextAck } };
+    const hidden = mayBeDown ? { from: last.to, to: Math.min(nextAck, nextChange) } : null;
+    return { ...pause, hidden };
   });
 }
 
@@ -92,6 +113,8 @@ export function withoutHeld(
     const to = end.kind === "info" ? (givenUp.get(op) ?? invokedAt) : end.at;
     const pause = pauses.find((each) => overlaps(each, { from: invokedAt, to }));
     if (pause === undefined) return operation;
+    // A stop holds up no write that was already sent.
+    if (pause.stoppedAt !== undefined && invokedAt <= pause.stoppedAt) return operation;
     if (pause.hidden === null || invokedAt >= pause.from || end.kind !== "ok") return [];
     return { ...operation, end: { ...end, at: pause.from } };
   });

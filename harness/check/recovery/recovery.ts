@@ -20,7 +20,7 @@ import { hasServicesInFront, rebootsIn, ruleBrokenByReply } from "./boots.ts";
 import { downtimeOf, tallyOf } from "./downtime.ts";
 import { byTime, type During, type Gap, lengthOf } from "./gaps.ts";
 import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
-import { allowForPauses } from "./pauses.ts";
+import { allowForPauses, lengthOutside, stopsIn } from "./pauses.ts";
 import { type FaultEffect, type RedundancyFigures, redundancyMeter } from "./redundancy.ts";
 import { type Lag, spacingIn, worstLag } from "./resolution.ts";
 import {
@@ -62,7 +62,7 @@ export interface RecoveryFigures {
   readonly recovery: readonly Recovery[];
   /** Share of probes served within their deadline, from the first fault to the end of its phase. */
   readonly availability: number | null;
-  /** The period that `availability` covers; null without a fault. */
+  /** The period that `availability` covers, less the probe's stops; null without a fault. */
   readonly availabilityOverMs: number | null;
   /** The longest baseline gap between acknowledgements; at least the probe period. */
   readonly calmGapMs: number;
@@ -141,7 +141,10 @@ export function checkRecovery(
     }),
     recovery,
     availability: availabilityOf(probes, firstAt, faultPhaseEnd, options),
-    availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
+    availabilityOverMs:
+      firstAt === undefined
+        ? null
+        : lengthOutside({ from: firstAt, to: faultPhaseEnd }, stopsIn(events)) / 1_000,
     calmGapMs: Math.max(...probes.map((probe) => probe.baselineLongest)) / 1_000,
     calmWriteMs: baselineLatency(probing, baselineOf(lines)),
   };

@@ -47,6 +47,7 @@ const probeStatus = v.object({
   crowd: v.optional(v.picklist(["off", "changing", "full"])),
   lone: v.optional(
     v.object({
+      stoppedAt: v.number(),
       pausedAt: v.number(),
       nextValue: v.string(),
       last: v.optional(v.object({ endedAt: v.number(), isServed: v.boolean() })),

@@ -56,7 +56,8 @@ export class LoneWriter {
     const idleSince = this.#sender.idleSince();
     if (pause === null || idleSince === null) return undefined;
     pause.pausedAt ??= Math.max(pause.askedAt, idleSince);
-    const { pausedAt, next, last } = pause;
-    return { pausedAt, nextValue: typeof next.value === "string" ? next.value : "", last };
+    const { askedAt: stoppedAt, pausedAt, next, last } = pause;
+    const nextValue = typeof next.value === "string" ? next.value : "";
+    return { stoppedAt, pausedAt, nextValue, last };
   }
 }

@@ -86,7 +86,7 @@ await t.test("a fault that cannot be aimed is random, and the load goes on", asy
 await t.test("the wait of a lone write that fails is no pause", async (t) => {
   const { events } = await aimAt({ write: [1_500, "fail"] }, 2);
   const sentAt = eventsNamed(events, "flush-watch").at(-1)?.at;
-  t.match(eventsNamed(events, "aim-pause"), [{ toAtUs: sentAt }]);
+  t.match(eventsNamed(events, "aim-pause"), [{ toAtUs: sentAt, stoppedAtUs: Number }]);
 });
 
 await t.test("the record says after which flush a fault came", async (t) => {

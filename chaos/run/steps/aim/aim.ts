@@ -39,6 +39,7 @@ type Aim = Pick<FieldsOf<"aimed">, "flush" | "flushes" | "isAlone">;
 interface Attempt {
   readonly host: string;
   watch?: Watch;
+  stoppedAt?: Micros;
   pausedAt?: Micros;
   /** Set if a lone write failed: the service's own outage may have begun there. */
   pauseEndsAt?: Micros;
@@ -93,8 +94,10 @@ export class Aimer {
     const { held, hasExpired } = attempt.watch?.seen() ?? {};
     const fromAtUs = attempt.pausedAt ?? held?.at;
     const toAtUs = attempt.pauseEndsAt ?? faultAt ?? rig.now();
+    const { stoppedAt: stoppedAtUs } = attempt;
+    const kind = stoppedAtUs === undefined ? { isHold: true } : { isHold: false, stoppedAtUs };
     if (fromAtUs !== undefined && fromAtUs < toAtUs)
-      rig.report("aim-pause", { fromAtUs, toAtUs, isHold: attempt.pausedAt === undefined });
+      rig.report("aim-pause", { fromAtUs, toAtUs, ...kind });
     if (faultAt === undefined || attempt.aim === undefined || held === undefined) return;
     const { blocks, wallMs } = held;
     if (hasExpired !== true)
@@ -138,8 +141,10 @@ export class Aimer {
     if (watch === null) return false;
     workload.lone?.("pause");
     await injections.waitFor(() => this.#loneStatus() !== undefined, deadlineOf(this.#run));
-    const pausedAt = this.#loneStatus()?.pausedAt;
-    if (pausedAt === undefined) return false;
+    const status = this.#loneStatus();
+    if (status === undefined) return false;
+    const { stoppedAt, pausedAt } = status;
+    attempt.stoppedAt = stoppedAt;
     attempt.pausedAt = pausedAt;
     if (this.#idleGapUs !== null || this.#rehearsal?.hasBackgroundWork === false) return true;
     const isQuiet = await this.#awaitSilence(watch, { from: pausedAt });

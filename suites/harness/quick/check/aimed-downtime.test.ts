@@ -31,7 +31,7 @@ const kill = (ms: number): RunEvent =>
 const FAULTS = [kill(1_000), kill(4_000), event(END_MS - 10, "converged")];
 const PAUSED = [
   ...FAULTS,
-  event(4_081, "aim-pause", { fromAtUs: 2e6, toAtUs: 4e6, isHold: false }),
+  event(4_081, "aim-pause", { fromAtUs: 2e6, toAtUs: 4e6, isHold: false, stoppedAtUs: 2e6 }),
 ];
 
 function historyOf(outages: readonly Period[]): readonly HistoryLine[] {
@@ -81,4 +81,41 @@ await t.test("a pool is not charged with the pause", async (t) => {
   };
   t.equal(longestIn(PAUSED), 301);
   t.equal(longestIn(FAULTS), 2_002);
+});
+
+/** The writes of `hung` time out at 2,500 ms, where the pause of a probe that stopped at 2,000 begins. */
+function afterHang(hung: Period, faults = FAULTS, outages = OUTAGES) {
+  const lines = historyOf(outages)
+    .map((line): HistoryLine => {
+      if (line.type !== "ok" || line.op < hung[0] || line.op >= hung[1]) return line;
+      return { type: "info", at: 2.5e6, process: line.process, op: line.op, error: "TIMEOUT" };
+    })
+    .sort((left, right) => ("at" in left && "at" in right ? left.at - right.at : 0));
+  const pause = { fromAtUs: 2.5e6, toAtUs: 4e6, isHold: false, stoppedAtUs: 2e6 };
+  const events = [...faults, event(4_081, "aim-pause", pause)];
+  const record = { lines, operations: operationsOf(lines), events };
+  const { recovery } = checkRecovery(record, { convergedAt: 1e3 * END_MS, areSeparate: true });
+  return recovery.map(({ measuredMs, resolutionMs }) =>
+    [measuredMs, resolutionMs].map((ms) => Math.round(ms ?? Number.NaN)).join(" ± "),
+  );
+}
+
+await t.test("a write that hangs as the probe stops is a wait of its own", async (t) => {
+  t.match(afterHang([1_996, 1_998]), [/^50\d ± \d$/, /^300 ± 2$/]);
+  t.match(afterHang([1_998, 2_000]), [/^504 ± 1500$/, /^300 ± 2$/], "the last may begin an outage");
+});
+
+await t.test("writes that hang in an outage keep it whole", async (t) => {
+  t.match(afterHang([1_900, 2_000])[1], /^2402 /, "it began before the stop");
+  const noAim = FAULTS.toSpliced(1, 1);
+  t.match(afterHang([1_998, 2_000], noAim), [/^2304 /], "no fault explains the later silence");
+});
+
+await t.test("the availability's period leaves out the time without a probe", async (t) => {
+  const lines = historyOf(OUTAGES);
+  const periodOf = (events: readonly RunEvent[]) =>
+    checkRecovery({ lines, operations: operationsOf(lines), events }, { convergedAt: 1e3 * END_MS })
+      .availabilityOverMs;
+  const hold = event(4_081, "aim-pause", { fromAtUs: 3.9e6, toAtUs: 4e6, isHold: true });
+  t.same([PAUSED, FAULTS, [...FAULTS, hold]].map(periodOf), [3_000, 5_000, 5_000]);
 });
