@@ -1,6 +1,6 @@
 /** Counts the writes that each fault of a series interrupted. No check depends on these figures. */
 import { interruptedWrites } from "../../harness/check/durability/interrupted.ts";
-import { aimOf } from "../../harness/check/native/aimed-crash.ts";
+import { aimOf, hasMissedAim } from "../../harness/check/native/aimed-crash.ts";
 import { allOperationsOf, isKeyValue } from "../../harness/check/shared/operations.ts";
 import { countsOf } from "../../harness/check/shared/stats.ts";
 import { isFaultStep } from "../plan/steps.ts";
@@ -23,6 +23,7 @@ export function withInterruptions(judged: Judged, { plan, lines, events }: Evide
       atMs: fault.at / 1_000,
       writes: Object.fromEntries(countsOf(writes.map(({ fate }) => fate))),
       ...(aim && { aim }),
+      ...(hasMissedAim(fault, events) && { hasMissedAim: true as const }),
     }));
   const own = operations.length < all.length ? { hasOwnOperations: true as const } : {};
   return { ...judged, failovers: { planned: faults.length, each, ...own } };

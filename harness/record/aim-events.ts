@@ -7,8 +7,8 @@ export interface AimEvents {
   "flush-watch": None;
   /** While the harness watches: a flush is durable. `marked` counts those with the write's id. */
   "guest-flush": { number: number; marked: number; further: number };
-  /** The guest's disk stands still. `blocks` are those of the last flush that is durable. */
-  "flush-held": { blocks: readonly number[]; wallMs: number };
+  /** The guest's disk stands still. The blocks are those of the last durable flush, and marked one. */
+  "flush-held": { blocks: readonly number[]; markedBlocks: readonly number[]; wallMs: number };
   "flush-hold-expired": None;
   /**
    * This time says nothing about the service. With `isHold` the probe ran, and a flush was held.
@@ -24,10 +24,14 @@ export interface AimEvents {
     flush: number;
     flushes: number;
     isAlone: boolean;
+    /** What that one write stores, such as its id. */
+    value?: string;
     blocks: readonly number[];
     /** The host's time of day at the hold. */
     wallMs: number;
   };
+  /** The host had released the flush before this fault, which was neither aimed nor random. */
+  "aim-missed": { atInjectUs: number };
   /** The files that own those blocks. */
   "aimed-files": { atInjectUs: number; files: readonly string[] };
 }

@@ -167,8 +167,10 @@ export interface Failover {
   readonly atMs: number;
   /** The writes that it interrupted, by what became of them, such as `absent` or `half-done`. */
   readonly writes: Readonly<Record<string, number>>;
-  /** Absent if it came at a random instant. */
+  /** Absent if it came at a random instant, or missed its aim. */
   readonly aim?: FlushAim;
+  /** It came after the host had released the held flush, so it was neither aimed nor random. */
+  readonly hasMissedAim?: true;
 }
 
 /** The flush of the guest after which an aimed fault came. */

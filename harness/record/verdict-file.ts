@@ -146,6 +146,7 @@ export const verdictSchema = v.looseObject({
           target: text,
           atMs: number,
           writes: v.record(text, number),
+          hasMissedAim: v.exactOptional(v.literal(true)),
           aim: v.exactOptional(
             v.object({
               flush: number,

@@ -343,18 +343,18 @@ export class RunningLoad implements Workload {
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;
     const seat = this.#systemSeat({ ...place, target }, { timeoutMs });
     const timeoutUs = 1_000 * (timeoutMs ?? TIMEOUT_MS);
+    const { replacesProbe } = traitsOf(spec.workload);
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,
       ...timetable,
       burst: spec.burst,
       crowdTimeoutUs: operations.includes("write") || requests ? timeoutUs : undefined,
-      backlog: traitsOf(spec.workload).replacesProbe
-        ? new Backlog(timeoutUs, clock.now())
-        : undefined,
+      backlog: replacesProbe ? new Backlog(timeoutUs, clock.now()) : undefined,
       choose: (slot) =>
         requests?.choose() ??
         (operations.includes("write") ? probeWrite(place.prefix, firstProbeKey + slot) : PING),
+      aimedAt: (choice) => requests?.aimedAt(choice),
       late: (lateUs) => this.#lag?.observe(lateUs),
       ended: ({ kind }) => {
         if (kind === "ok") this.lastAckAt = clock.now();

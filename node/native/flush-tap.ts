@@ -22,6 +22,8 @@ type Done = () => void;
 class FlushCounter {
   /** Of the last flush that counted. */
   flushedBlocks: readonly number[] = [];
+  /** Of the last one that was marked. */
+  markedBlocks: readonly number[] = [];
   readonly #marker: string | undefined;
   /** By block. A log's last block is rewritten with its old content, which marks no flush. */
   readonly #markers = new Map<number, number>();
@@ -54,6 +56,7 @@ class FlushCounter {
     if (place === null || this.#isCommitOpen) return null;
     this.#place = place;
     this.flushedBlocks = [...this.#blocks];
+    if (this.#isMarked) this.markedBlocks = this.flushedBlocks;
     this.#blocks.clear();
     this.#isMarked = false;
     return place;
@@ -151,8 +154,8 @@ export class FlushTap implements NbdDevice {
     });
   }
 
-  #reportHeld({ flushedBlocks }: FlushCounter): void {
-    this.#report("flush-held", { blocks: flushedBlocks, wallMs: Date.now() });
+  #reportHeld({ flushedBlocks, markedBlocks }: FlushCounter): void {
+    this.#report("flush-held", { blocks: flushedBlocks, markedBlocks, wallMs: Date.now() });
   }
 
   #hold(): Done[] {

@@ -112,11 +112,16 @@ function interrupted(views: readonly FailoverView[]): Content {
   return html`<h3>Interrupted writes, and what became of them</h3>${key}${drawing}`;
 }
 
+function instantOf({ aim, hasMissedAim }: FailoverView): string {
+  if (aim !== undefined) return `aimed ${describeAim(aim)}`;
+  return hasMissedAim ? "after the held flush was released" : "random";
+}
+
 function list(views: readonly FailoverView[]): Html {
   const rows = views.map((view) => [
     view.number,
     `${view.fault} of ${view.target}`,
-    view.aim === undefined ? "random" : `aimed ${describeAim(view.aim)}`,
+    instantOf(view),
     formatMs(downtimeOf(view)),
     formatRedundancy(view.recovery && (view.recovery.redundantMs ?? Infinity)),
     fatesText([view]) || "none",

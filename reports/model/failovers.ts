@@ -125,7 +125,11 @@ function aimedIn(runs: Runs): Fact {
     ({ failovers }) => failovers?.each.flatMap(({ aim }) => aim ?? []) ?? [],
   );
   const flushes = aims.at(-1)?.flushes;
-  if (flushes === undefined) return { label, value: "none", detail: "all came at random instants" };
+  if (flushes === undefined) {
+    const missed = runs.flatMap(failoverViews).filter(({ hasMissedAim }) => hasMissedAim).length;
+    const late = `${counted(missed, "failover")} came after the held flush was released`;
+    return { label, value: "none", detail: missed === 0 ? "all came at random instants" : late };
+  }
   const hit = new Set(
     aims.flatMap(({ flush, isAlone }) => (isAlone && flush > 0 && flush <= flushes ? flush : [])),
   );
@@ -147,7 +151,7 @@ function worthOf(views: readonly Failover[], runs: Runs): Fact {
   const label = "worth";
   const checked = FATES.flatMap(({ fate, isChecked }) => (isChecked ? fate : []));
   // An aimed failover is no independent trial. It can only add to what the random ones find.
-  const random = views.filter(({ aim }) => aim === undefined);
+  const random = views.filter(({ aim, hasMissedAim }) => aim === undefined && !hasMissedAim);
   const failover = random.length < views.length ? "random failover" : "failover";
   const trials = random.filter((view) => writesIn([view], checked) > 0).length;
   const isJudged = (check: string): boolean =>

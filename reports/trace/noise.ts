@@ -18,6 +18,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-io",
   "guest-flush",
   "flush-watch",
+  "aim-missed",
   "aim-pause",
   "aimed",
   "aimed-files",

@@ -112,3 +112,15 @@ await t.test("the page draws each failover, and what became of its writes", asyn
   t.match(page, "kill-host of &#60;a&#62;");
   t.notMatch(page, "<a>");
 });
+
+await t.test("a failover that missed its aim is no random trial", async (t) => {
+  const series = seriesOf([{ absent: 1 }, { absent: 1 }]);
+  const each = (series.failovers?.each ?? []).map((failover, index) =>
+    index === 0 ? failover : { ...failover, hasMissedAim: true as const },
+  );
+  t.match(
+    failoverText([{ ...series, failovers: { planned: 2, each } }]),
+    /none \(1 failover came after the held flush was released.*under 95 % of random/,
+  );
+  t.match(failoverText([series]), "under 77.7 % of failovers");
+});

@@ -21,6 +21,21 @@ export function aimOf(
   };
 }
 
+/** What the one write stores that this fault was aimed at. Undefined for any other fault. */
+export function aimedValueOf(
+  { at }: Pick<FaultInstant, "at">,
+  events: readonly RunEvent[],
+): string | undefined {
+  return eventsNamed(events, "aimed").find(({ atInjectUs }) => atInjectUs === at)?.value;
+}
+
+export function hasMissedAim(
+  { at }: Pick<FaultInstant, "at">,
+  events: readonly RunEvent[],
+): boolean {
+  return eventsNamed(events, "aim-missed").some(({ atInjectUs }) => atInjectUs === at);
+}
+
 /** Completes "the crash came", such as `after the write's flush 1 of 2, to app.db-wal`. */
 export function describeAim({ flush, flushes, isAlone, files }: FlushAim): string {
   if (flush === 0) return "after the write's reply, and before its first flush";

@@ -11,7 +11,7 @@ import { breaksInvariant } from "../durability/consistency.ts";
 import { traceWrites } from "../durability/fates.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import { checkWrites } from "../durability/read-back.ts";
-import { aimOf, describeAim } from "../native/aimed-crash.ts";
+import { aimedValueOf, aimOf, describeAim } from "../native/aimed-crash.ts";
 import { filesFindingOf } from "../native/lost-files.ts";
 import { finalReadsIn, isMiss, isThere, type Reading } from "../requests/readings.ts";
 import { isDeletion, unmetBy } from "../requests/showing.ts";
@@ -39,7 +39,8 @@ export function storiesOf(
   const files = filesFindingOf(events, checkWrites(operations));
   const ofWrites = (["durability", "atomicity", "duplicates"] as const).flatMap((check) => {
     const own = failed.includes(check) ? cases.filter((it) => it.check === check) : [];
-    const example = own.find(({ write }) => quoted.has(write.id)) ?? own[0];
+    const told = own.filter(({ write }) => quoted.has(write.id));
+    const example = told.find((it) => isAimedAt(it, events)) ?? told[0] ?? own[0];
     if (example === undefined) return [];
     const { write, hit } = example;
     const { sent = [], reads: asked = [] } = quoted.get(write.id) ?? {};
@@ -51,7 +52,7 @@ export function storiesOf(
       title: `Write ${write.id} ${stateOf(example)}`,
       at: sent.at(-1)?.at ?? wrong?.read.at ?? "",
       sent,
-      timing: timingOf(example) + aimSentenceOf(example, operations, events),
+      timing: timingOf(example) + aimSentenceOf(example, events),
       reads: write.readings.map((reading) => readOf(reading, asked)),
       remedy: remedyFor(example, files),
       ...(allow && { allow }),
@@ -103,17 +104,15 @@ function timingOf({ write: { attempts }, hit }: Case): string {
     : `${sent}, and ${what} ${spanOf(endedAtOf(last) - from)} after it.`;
 }
 
-/** A crash that was aimed at a lone write says nothing about the flushes of the earlier ones. */
-function aimSentenceOf(
-  { write, hit }: Case,
-  all: readonly Operation[],
-  events: readonly RunEvent[],
-): string {
-  const aim = hit && aimOf(hit.span.fault, events);
-  if (hit === undefined || aim === undefined) return "";
-  const lone = all.findLast(({ invokedAt }) => invokedAt <= hit.span.from);
-  const isOwn = lone !== undefined && write.attempts.includes(lone);
-  return aim.isAlone && !isOwn ? "" : ` The crash came ${describeAim(aim)}.`;
+function isAimedAt({ write, hit }: Case, events: readonly RunEvent[]): boolean {
+  return hit !== undefined && aimedValueOf(hit.span.fault, events) === write.id;
+}
+
+/** A crash that was aimed at a lone write says nothing about the flushes of any other. */
+function aimSentenceOf(example: Case, events: readonly RunEvent[]): string {
+  const aim = example.hit && aimOf(example.hit.span.fault, events);
+  if (aim === undefined || (aim.isAlone && !isAimedAt(example, events))) return "";
+  return ` The crash came ${describeAim(aim)}.`;
 }
 
 function findingOf({ showing, read, answer, copies }: Reading): string {

@@ -13,6 +13,8 @@ export interface LoneSender {
   readonly send: (choice: Choice, ended: (ending: Pick<Ending, "kind">) => void) => void;
   /** When the last write ended. Null while any is in flight. */
   readonly idleSince: () => Micros | null;
+  /** Gets the last write of each pause, which is the one that a fault may hit. */
+  readonly aimedAt?: ((choice: Choice) => void) | undefined;
 }
 
 interface Pause {
@@ -21,6 +23,7 @@ interface Pause {
   pausedAt?: Micros;
   /** Chosen early, since the host must know its value before it is sent. */
   next: Choice;
+  sent?: Choice;
   last?: LoneStatus["last"];
 }
 
@@ -41,9 +44,11 @@ export class LoneWriter {
   take(command: LoneCommand): void {
     const pause = this.#pause;
     if (command === "resume") this.#pause = null;
+    if (command === "resume" && pause?.sent !== undefined) this.#sender.aimedAt?.(pause.sent);
     if (command === "pause")
       this.#pause ??= { askedAt: this.#clock.now(), next: this.#sender.choose() };
     if (command !== "write" || pause === null) return;
+    pause.sent = pause.next;
     this.#sender.send(pause.next, ({ kind }) => {
       pause.last = { endedAt: this.#clock.now(), isServed: kind === "ok" };
       pause.next = this.#sender.choose();

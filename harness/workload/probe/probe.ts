@@ -16,7 +16,7 @@ import { type Loop, type Seat, startTimetable } from "../pacing/loops.ts";
 import type { Backlog } from "./backlog.ts";
 import { BurstPacer } from "./burst.ts";
 import { Crowd } from "./crowd.ts";
-import { LoneWriter } from "./lone-writer.ts";
+import { type LoneSender, LoneWriter } from "./lone-writer.ts";
 import { OpenWrites } from "./open-writes.ts";
 import { SteadinessMeter, windowSize } from "./steadiness.ts";
 
@@ -35,7 +35,7 @@ export interface Probe extends Loop {
   setPeriod(periodUs: number): void;
 }
 
-export interface ProbeOptions {
+export interface ProbeOptions extends Pick<LoneSender, "aimedAt"> {
   readonly seat: Seat;
   readonly connections: number;
   readonly periodUs: number;
@@ -191,6 +191,7 @@ function openSender(clock: Clock, options: ProbeOptions, open: OpenWrites | null
     choose,
     send: (choice, ended) => send("load", ended, choice),
     idleSince: () => (inFlight === 0 ? endedAt : null),
+    aimedAt: options.aimedAt,
   });
   const close = (): void => {
     open?.close();

@@ -85,6 +85,7 @@ export class RequestLoad {
   readonly #writer: Writer;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
+  readonly #aimedIds = new Set<number>();
   #suspects: Suspects | undefined;
   #renewalsBefore = 0;
   /** The unchecked writes that `readEndpoint` has yet to read, and those that it has read. */
@@ -179,6 +180,11 @@ export class RequestLoad {
     return this.#reader.application.file.reads.length === 0 ? PING : this.#choiceOf(nextId());
   }
 
+  /** A fault is aimed at this write, so a story prefers it as its example. */
+  aimedAt({ value }: Choice): void {
+    this.#aimedIds.add(Number(value));
+  }
+
   #choiceOf(id: number): KeyValueChoice {
     const value = String(id);
     if (this.#isOneListing) return { f: "append", key: this.#listKey, value, role: "probe" };
@@ -243,7 +249,8 @@ export class RequestLoad {
       onProgress,
     });
     await readBack.run();
-    const exchanges = await quoteExamples(readBack, this.#reader, this.#writer.failuresMs);
+    const { failuresMs } = this.#writer;
+    const exchanges = await quoteExamples(readBack, this.#reader, failuresMs, this.#aimedIds);
     const listKey = this.#isOneListing ? this.#listKey : undefined;
     if (!this.#isClosed) recordAnswers(slot, readBack, writes, { listKey, exchanges });
   }

@@ -102,3 +102,30 @@ await t.test("the record says after which flush a fault came", async (t) => {
   t.equal(phraseOf(third), "between two flushes under load");
   t.equal(phraseOf(first + 1), undefined);
 });
+
+await t.test("a point stays open until a fault has met its hold", async (t) => {
+  for (const [mishap, missed] of [
+    [undefined, 0],
+    ["no redundancy", 0],
+    ["expiry", 1],
+  ] as const) {
+    const { events } = await aimAt({ write: HASH, ...(mishap && { mishap }) }, 6);
+    const alone = eventsNamed(events, "aimed").filter(({ isAlone }) => isAlone);
+    t.same(alone.map(({ flush }) => flush).sort(), [1, 2], `${mishap}`);
+    t.equal(eventsNamed(events, "aim-missed").length, missed, `${mishap}`);
+  }
+});
+
+await t.test("an aim names its write, and that write's blocks among idle flushes", async (t) => {
+  const write = [5, "order", "reply", 900, "result"];
+  const { events, aimedAt, texts } = await aimAt({ write, idleMs: 167 }, 6);
+  const aims = eventsNamed(events, "aimed");
+  t.same(
+    aims.map(({ blocks = [] }) => blocks.map((block) => texts[block])),
+    ["order", "order", "result"].map((commit, index) => [`${commit} ${aimedAt[index]}`]),
+  );
+  t.same(
+    aims.map(({ value }) => value),
+    aimedAt,
+  );
+});

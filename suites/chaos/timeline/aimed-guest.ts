@@ -22,6 +22,8 @@ export interface ModelGuest {
   readonly seed?: number;
   readonly step?: object;
   readonly canWatch?: boolean;
+  /** What spoils the first hold. */
+  readonly mishap?: "no redundancy" | "expiry";
 }
 
 const FLUSH_US = 1_000;
@@ -34,10 +36,14 @@ export async function aimAt(guest: ModelGuest, failovers: number) {
   const plan = withFailovers({ ...shortPlan({ steps: [step] }), seed: guest.seed ?? 1 }, failovers);
   const { clock, events, state, report, tap, write } = startGuest(guest);
   let nextId = 1_000_000;
+  const crashes: string[] = [];
+  const aimedAt: unknown[] = [];
+  const mishap = () => (crashes.length === 0 ? guest.mishap : undefined);
   const lone = new LoneWriter(clock, {
     choose: () => ({ f: "write", key: "", value: String(++nextId), role: "probe" }),
     send: ({ value }, ended) => write(value as string, ended),
     idleSince: () => (state.inFlight === 0 ? 0 : null),
+    aimedAt: ({ value }) => aimedAt.push(value),
   });
   const crowd = { isOn: false };
   repeat(clock, POLL_US, () => undefined);
@@ -49,7 +55,7 @@ export async function aimAt(guest: ModelGuest, failovers: number) {
     report,
     hosts: () => [{ host: "a", runs: true }],
     resolve: (word: string) => (word === "active" ? "a" : "b"),
-    isRedundant: () => true,
+    isRedundant: () => mishap() !== "no redundancy",
     alive: () => true,
     async watchFlushes(_host: string, watch: FlushWatch | null) {
       tap.watch(watch);
@@ -68,15 +74,16 @@ export async function aimAt(guest: ModelGuest, failovers: number) {
     until: (at: number) => clock.until(() => false, at),
   };
   const aimer = new Aimer({ rig, plan, injections, workload } as unknown as SeriesRun);
-  const crashes: string[] = [];
   for (const [index, planned] of plan.steps.entries()) {
     if (!isFaultStep(planned) || planned.isAimed !== true) continue;
     const isHeld = await aimer.hold(planned, index + 1);
+    if (mishap() === "expiry") report("flush-hold-expired", {});
     crashes.push(isHeld ? state.durable : "random");
     if (isHeld) aimer.finish(clock.now());
     await injections.until(clock.now() + 3_000_000);
   }
-  return { crashes, events, isLeftRunning: !lone.isPaused && !crowd.isOn && state.inFlight === 0 };
+  const isLeftRunning = !lone.isPaused && !crowd.isOn && state.inFlight === 0;
+  return { crashes, events, isLeftRunning, aimedAt, texts: state.texts };
 }
 
 function repeat(clock: ReturnType<typeof virtualClock>, periodUs: number, act: () => unknown) {
@@ -89,7 +96,7 @@ function repeat(clock: ReturnType<typeof virtualClock>, periodUs: number, act: (
 function startGuest(guest: ModelGuest) {
   const clock = virtualClock();
   const events: RunEvent[] = [];
-  const state = { durable: "nothing", written: "nothing", inFlight: 0, blocks: 0 };
+  const state = { durable: "nothing", written: "nothing", inFlight: 0, texts: [] as string[] };
   const report = (what: string, fields: object): void =>
     void events.push(asRunEvent({ at: clock.now(), source: "host a", what, ...fields }));
   const disk = {
@@ -107,7 +114,7 @@ function startGuest(guest: ModelGuest) {
   };
   const tap = new FlushTap(disk, report);
   const commit = (text: string, done: () => void): void =>
-    tap.write(BLOCK_SIZE * state.blocks++, Buffer.from(text), () => tap.flush(done));
+    tap.write(BLOCK_SIZE * (state.texts.push(text) - 1), Buffer.from(text), () => tap.flush(done));
   const write = (id: string, ended: (ending: { kind: "ok" | "info" }) => void, index = 0): void => {
     const next = (): void => write(id, ended, index + 1);
     const step = guest.write[index];

@@ -33,7 +33,7 @@ interface Rehearsal {
   readonly tookUs: Micros;
 }
 
-type Aim = Pick<FieldsOf<"aimed">, "flush" | "flushes" | "isAlone">;
+type Aim = Pick<FieldsOf<"aimed">, "flush" | "flushes" | "isAlone" | "value">;
 
 /** What `finish` must undo and record. */
 interface Attempt {
@@ -44,6 +44,8 @@ interface Attempt {
   /** Set if a lone write failed: the service's own outage may have begun there. */
   pauseEndsAt?: Micros;
   aim?: Aim;
+  /** Of an aim at a lone write. */
+  point?: CrashPoint;
 }
 
 export class Aimer {
@@ -99,9 +101,15 @@ export class Aimer {
     if (fromAtUs !== undefined && fromAtUs < toAtUs)
       rig.report("aim-pause", { fromAtUs, toAtUs, ...kind });
     if (faultAt === undefined || attempt.aim === undefined || held === undefined) return;
-    const { blocks, wallMs } = held;
-    if (hasExpired !== true)
-      rig.report("aimed", { atInjectUs: faultAt, ...attempt.aim, blocks, wallMs });
+    if (hasExpired === true) {
+      rig.report("aim-missed", { atInjectUs: faultAt });
+      return;
+    }
+    const { point } = attempt;
+    if (point !== undefined) this.#hit.add(this.#rehearsal?.points.indexOf(point) ?? -1);
+    const blocksOf = { last: held.blocks, marked: held.markedBlocks, unknown: [] };
+    const blocks = blocksOf[point?.ownFlush ?? "last"];
+    rig.report("aimed", { atInjectUs: faultAt, ...attempt.aim, blocks, wallMs: held.wallMs });
   }
 
   #openPoints(): readonly CrashPoint[] {
@@ -124,11 +132,12 @@ export class Aimer {
       const point = choosePoint(this.#openPoints(), aimsLeft, random);
       if (point === undefined && this.#rehearsal !== null) return false;
       const isLastTry = writes === LONE_WRITES_MAX - 1;
+      const value = this.#loneStatus()?.nextValue ?? "";
       const outcome = await this.#writeAlone(attempt, point && isLastTry ? loosened(point) : point);
       if (outcome === "failed") return false;
       if (outcome === "ended" || point === undefined) continue;
-      this.#hit.add(points.indexOf(point));
-      attempt.aim = { flush: point.flush, flushes: flushesOf(points), isAlone: true };
+      attempt.point = point;
+      attempt.aim = { flush: point.flush, flushes: flushesOf(points), isAlone: true, value };
       return true;
     }
     return false;

@@ -27,6 +27,8 @@ export interface CrashPoint {
   readonly followsReply: boolean;
   /** How long the state lasted, until the next flush or the reply. */
   readonly windowUs: Micros;
+  /** Which durable flush is the write's latest, if idle ones may have followed it. */
+  readonly ownFlush?: "marked" | "unknown";
 }
 
 /** An idle flush falls this close to a given one in about a tenth of all cases. */
@@ -39,10 +41,11 @@ export function isMarked({ further }: FlushPlace): boolean {
 
 /** In the order of time. */
 export function crashPointsOf(write: WatchedWrite): readonly CrashPoint[] {
-  const { flushes, repliedAt, until } = write;
+  const { flushes, repliedAt, until, idleGapUs } = write;
   const own = ownFlushesOf(write);
   const points: CrashPoint[] = [];
   let count = 0;
+  let ownFlush: NonNullable<CrashPoint["ownFlush"]> = "unknown";
   for (const [index, flush] of flushes.entries()) {
     if (!own.has(flush)) continue;
     const next = flushes[index + 1];
@@ -52,9 +55,11 @@ export function crashPointsOf(write: WatchedWrite): readonly CrashPoint[] {
     // A reply that precedes a flush promises data which the disk may not have yet.
     if (isFirstLate && before !== null) {
       const hold = { ...before, isBefore: true };
-      points.push({ hold, flush: count, followsReply, windowUs: flush.at - repliedAt });
+      const point = { hold, flush: count, followsReply, windowUs: flush.at - repliedAt };
+      points.push(idleGapUs === null ? point : { ...point, ownFlush });
     }
     count += 1;
+    ownFlush = isMarked(flush) ? "marked" : "unknown";
     const hold = holdAfter(flush, next, write);
     const endsAt = Math.min(next?.at ?? until, followsReply ? until : repliedAt);
     if (hold !== null)

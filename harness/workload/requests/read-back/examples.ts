@@ -18,11 +18,13 @@ const EXAMPLES_MAX = 30;
 /**
  * The first writes of each kind. Each is read once more, so that its quote is that of its last answer.
  * @param failuresMs when writes have failed, which tells how old a write was at the next outage
+ * @param aimedIds the writes that faults were aimed at. They come first, as kinds of their own
  */
 export async function quoteExamples(
   done: ReadBack,
   reader: Reader,
   failuresMs: readonly number[],
+  aimedIds: ReadonlySet<number>,
 ): Promise<Examples> {
   const byKind = new Map<string, Write[]>();
   const allowsLoss = allowedLossMsOf(reader.application.file.reads) !== undefined;
@@ -30,10 +32,12 @@ export async function quoteExamples(
     (failuresMs[partitionPoint(failuresMs, (at) => at < atMs)] ?? Number.MAX_VALUE) - atMs;
   // An `@allow` may accept the younger ones.
   const order = (left: Write, right: Write): number =>
-    (allowsLoss && ageOf(right) - ageOf(left)) || left.id - right.id;
+    Number(aimedIds.has(right.id)) - Number(aimedIds.has(left.id)) ||
+    (allowsLoss && ageOf(right) - ageOf(left)) ||
+    left.id - right.id;
   for (const write of done.unsettled().toSorted(order)) {
     const showings = done.readingsOf(write).map(({ showing }) => showing);
-    const kind = [write.isOpen, ...showings].join();
+    const kind = [aimedIds.has(write.id), write.isOpen, ...showings].join();
     byKind.set(kind, [...(byKind.get(kind) ?? []), write].slice(0, OF_A_KIND));
   }
   const examples: Record<string, Examples[string]> = {};

@@ -1,5 +1,6 @@
 /** A failure tells one write's story in every reporter, and a suspect is named beside the load. */
 import t from "tap";
+import { asRunEvent } from "../../../../harness/record/events.ts";
 import type { VerdictDocument } from "../../../../harness/record/types.ts";
 import { renderAnnotations } from "../../../../reports/ci/annotations.ts";
 import { summarizeResults } from "../../../../reports/ci/cases.ts";
@@ -79,6 +80,38 @@ await t.test("a half-done write has its request, its time, each read and the rem
     /^::error file=tests\/a%2Cb\.http,line=3,title=Faultline%3A atomicity::Write .*\n$/,
   );
   t.match(reports.page, /1 more write like it<\/summary>/);
+});
+
+await t.test("the example is the write that a fault was aimed at", async (t) => {
+  const storyOf = async (isOwnAim: boolean) => {
+    const shop = new Ledger();
+    const load = await proved(t, shop, ledgerFile(BY_ID), { skipsPauses: true });
+    const halfDone = (count: number) => {
+      shop.next.push(...Array.from({ length: count }, (): Outcome => [["orders"], null]));
+      return load.write(count);
+    };
+    await load.write(1);
+    await halfDone(5);
+    load.fault();
+    await halfDone(1);
+    const id = shop.rows.orders.at(-1)?.split("-")[0] ?? "";
+    const value = isOwnAim ? id : "1";
+    load.load.aimedAt({ f: "write", key: value, value, role: "probe" });
+    // The probe resumes before the fault.
+    await load.write(1);
+    load.fault();
+    const at = load.events.at(-1)?.at ?? 0;
+    const aim = { atInjectUs: at, flush: 1, flushes: 2, isAlone: true, value };
+    load.events.push(asRunEvent({ at, source: "harness", what: "aimed", ...aim }));
+    return { id, story: (await load.judge()).stories[0] };
+  };
+  const { id, story } = await storyOf(true);
+  t.match(story, {
+    title: id,
+    timing: /before fault 2, .* The crash came after the write's flush 1 of 2\.$/,
+    sent: [{ request: id }],
+  });
+  t.match((await storyOf(false)).story?.timing, /before fault 1, kill of a\.$/);
 });
 
 await t.test("each kind of finding has its own remedy, and none advises a sync", async (t) => {

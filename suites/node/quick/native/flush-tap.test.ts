@@ -23,7 +23,8 @@ function tapped() {
         else done();
       },
     },
-    (what, { wallMs: _wallMs, ...fields }) => log.push([what, ...Object.values(fields)].join(" ")),
+    (what, { wallMs: _wallMs, markedBlocks: _markedBlocks, ...fields }) =>
+      log.push([what, ...Object.values(fields)].join(" ")),
   );
   const commit = (block: number, content: string | Buffer = "data"): void => {
     const bytes = Buffer.alloc(BLOCK_SIZE);
