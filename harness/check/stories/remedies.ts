@@ -77,8 +77,10 @@ export function allowFor(
   const isOfCrashes = missing.every((read) => keepsOldWrites(read) && !isStalled(read));
   if (!isOfCrashes || own.some(({ ageMs }) => ageMs === undefined)) return undefined;
   const line = allowLineFor(own.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));
-  const isWhole = own.every(({ write }) =>
-    write.readings.every(({ showing }) => showing === "absent"),
-  );
+  // Linux writes each file back by itself, so the next crash may leave a part of such a write.
+  const isInSeveralFiles = new Set(files?.files.map(({ path }) => path)).size > 1;
+  const isWhole =
+    !isInSeveralFiles &&
+    own.every(({ write }) => write.readings.every(({ showing }) => showing === "absent"));
   return line === undefined ? undefined : { line, above: isWhole ? ["the write"] : placesOf(own) };
 }

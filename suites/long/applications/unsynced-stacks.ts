@@ -26,18 +26,20 @@ function withAllowance(file: string, { line, above }: NonNullable<Story["allow"]
 }
 
 export async function failsUntilRemedied(t: Test, cwd: string, cause: RegExp): Promise<void> {
-  const run = async (guest: string, wanted: number): Promise<void> => {
-    const command = `run level2/kill-active --guest ${guest} --workload ./requests.http --failovers 4 --rate 5 --workload-option drainMs=5s`;
+  const run = async (guest: string, requests: string, wanted: number): Promise<void> => {
+    const command = `run level2/kill-active --guest ${guest} --workload ./${requests} --failovers 4 --rate 5 --workload-option drainMs=5s`;
     const { status, out, err } = await inProject(cwd, command);
     t.comment(out);
-    t.equal(status, wanted, `exit status with ${guest}`, { err });
+    t.equal(status, wanted, `exit status with ${guest} and ${requests}`, { err });
   };
-  await run("./compose.yml", 1);
+  await run("./compose.yml", "requests.http", 1);
   const [story] = latestVerdict(cwd).stories ?? [];
   t.match(story, { check: "durability", remedy: cause });
-  if (existsSync(join(cwd, "remedy.yml"))) return run("./compose.yml,./remedy.yml", 0);
-  const path = join(cwd, "requests.http");
-  if (story?.allow) writeFileSync(path, withAllowance(readFileSync(path, "utf8"), story.allow));
-  await run("./compose.yml", 0);
+  if (existsSync(join(cwd, "remedy.yml")))
+    return run("./compose.yml,./remedy.yml", "requests.http", 0);
+  // A process reads each request file once.
+  const file = readFileSync(join(cwd, "requests.http"), "utf8");
+  if (story?.allow) writeFileSync(join(cwd, "allowed.http"), withAllowance(file, story.allow));
+  await run("./compose.yml", "allowed.http", 0);
   t.ok(latestVerdict(cwd).checks.some(({ code }) => code === "allowed"));
 }

@@ -1,5 +1,6 @@
 /** `# @allow` accepts what it states, and nothing else. The application has two tables (ledger.ts). */
 import t from "tap";
+import { asRunEvent } from "../../../../harness/record/events.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
 import { proved } from "./shop.ts";
@@ -142,4 +143,22 @@ await t.test("an @allow that cannot be honoured is refused with its line", async
     ],
   ] as const)
     t.throws(() => parseRequestFile(text, "/a.http", {}), { code: "BAD_SCENARIO", message });
+});
+
+await t.test("if several files lost data, the printed line belongs above the reads", async (t) => {
+  const placesFor = async (paths: readonly string[]) => {
+    const shop = new Ledger();
+    const load = await proved(t, shop, ledgerFile(BY_ID), { skipsPauses: true });
+    const changedAtUs = load.nowMs() * 1_000;
+    shop.next.push([[], [201]], [[], [201]]);
+    await load.write(2);
+    load.fault();
+    const at = load.nowMs() * 1_000;
+    const files = paths.map((path) => ({ path, damage: "data", changedAtUs, isGone: false }));
+    const fields = { volume: "data", members: ["app"], rebootAtUs: at, hasSqliteLog: false, files };
+    load.events.push(asRunEvent({ at, source: "harness", what: "files-damaged", ...fields }));
+    return (await load.judge()).stories[0]?.allow?.above;
+  };
+  t.same(await placesFor(["shop.db"]), ["the write"]);
+  t.match(await placesFor(["orders.db", "ledger.db"]), [/^read /, /^read-ledger /]);
 });

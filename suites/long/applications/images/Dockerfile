@@ -69,7 +69,7 @@ CMD ["meilisearch", "--http-addr=0.0.0.0:7700", "--no-analytics", "--log-level=W
 FROM faultline-applications/root AS kinto
 RUN mv /usr/local/kinto /opt/kinto
 ENV PYTHONPATH=/opt/kinto KINTO_INI=/etc/server.ini
-CMD ["sh", "-c", "python3 -m kinto migrate && exec python3 -m kinto start"]
+CMD ["sh", "-c", "python3 /opt/kinto/bin/kinto migrate && exec python3 /opt/kinto/bin/kinto start"]
 
 FROM node:24-slim AS verdaccio
 COPY --from=faultline-applications/root /usr/local/verdaccio /opt
