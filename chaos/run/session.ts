@@ -125,8 +125,9 @@ export class RunSession {
     const { plan } = this;
     const rehearse = (): Promise<void> => rehearseCrowd({ rig, plan, injections, workload });
     const lastly = plan.failovers === undefined ? undefined : rehearse;
-    const onWarm = this.hasOwnClients ? undefined : () => writeBack(this);
-    await takeBaseline({ rig: waits, load, workload, onProgress, onWarm, lastly }, startedAt);
+    const persist = this.hasOwnClients ? undefined : () => writeBack(this);
+    const baseline = { rig: waits, load, workload, onProgress, writeBack: persist, lastly };
+    await takeBaseline(baseline, startedAt);
     const settled = atCurrentRate(load, workload);
     if (settled.probePeriodMs !== started.probePeriodMs)
       onProgress(describeLoad(settled, probePeriodMs));

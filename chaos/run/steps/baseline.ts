@@ -8,6 +8,7 @@
 
 import { hasQueueChanged } from "../../../harness/check/clients/queueing.ts";
 import { RATE_LIMIT_ADVICE } from "../../../harness/check/clients/rate-limit.ts";
+import { WRITE_BACK_MS } from "../../../harness/check/requests/allowances.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
@@ -22,14 +23,16 @@ import type { Plan } from "../../plan/plan.ts";
  * that the probe's rate is too high.
  */
 const PARTIAL_BASELINES_MAX = 2;
+/** The default of `vm.dirty_expire_centisecs`. Younger data stays at risk. */
+const DIRTY_EXPIRE_MS = 30_000;
 
 export interface BaselineRun {
   readonly rig: Pick<Rig, "now" | "waitFor" | "report">;
   readonly load: Pick<Plan["workload"], "spec" | "enough" | "choosesRate">;
   readonly workload: Workload;
   readonly onProgress: (line: string) => void;
-  /** Runs before each baseline that may count, when the service has begun to reply. */
-  readonly onWarm?: (() => Promise<void>) | undefined;
+  /** Writes the guest's unsynced data back, first when the service has begun to reply. */
+  readonly writeBack?: (() => Promise<void>) | undefined;
   /** Runs at the end of the baseline that was healthy. */
   readonly lastly?: (() => Promise<void>) | undefined;
 }
@@ -82,11 +85,18 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
 }
 
 /** If the file allows the loss of young writes, some must be older than that at the first fault. */
-async function outlastAllowedLoss({ rig, load, onProgress }: BaselineRun): Promise<void> {
+async function outlastAllowedLoss(run: BaselineRun): Promise<void> {
+  const { rig, load, onProgress } = run;
   const lossMs = traitsOf(load.spec.workload).requests?.allowedLossMs();
   if (lossMs === undefined) return;
   onProgress(`waiting ${lossMs / 1_000} s, so that some writes are older than @allow loss accepts`);
-  await rig.waitFor(() => false, rig.now() + 1_000 * lossMs);
+  const until = rig.now() + 1_000 * lossMs;
+  // By default Linux persists writes of that age, but this machine may be set to wait much longer.
+  if (lossMs >= WRITE_BACK_MS) {
+    await rig.waitFor(() => false, until - 1_000 * DIRTY_EXPIRE_MS);
+    await run.writeBack?.();
+  }
+  await rig.waitFor(() => false, until);
 }
 
 /** False if the user has set the rate, or it is the lowest. */
@@ -114,7 +124,7 @@ async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
   const before = workload.probeStatus?.() ?? null;
   // A baseline that begins without replies measures the start-up.
   const wasCold = before?.fastestUs === null && load.spec.warmUpMs > 0;
-  if (!wasCold && run.onWarm !== undefined) await run.onWarm();
+  if (!wasCold && run.writeBack !== undefined) await run.writeBack();
   const began = rig.now();
   await workload.phase("calm");
   await runFor(run, load.spec.calmMs, load.enough?.calm);

@@ -7,7 +7,7 @@ import type { Reading } from "./readings.ts";
 import { isDeletion } from "./showing.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
-const WRITE_BACK_MS = 40_000;
+export const WRITE_BACK_MS = 40_000;
 /** A run waits for the allowed time before its first fault. */
 export const LOSS_MAX_MS = 600_000;
 const STEP_MS = 5_000;
