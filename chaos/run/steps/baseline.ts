@@ -23,8 +23,6 @@ import type { Plan } from "../../plan/plan.ts";
  * that the probe's rate is too high.
  */
 const PARTIAL_BASELINES_MAX = 2;
-/** The default of `vm.dirty_expire_centisecs`. Younger data stays at risk. */
-const DIRTY_EXPIRE_MS = 30_000;
 
 export interface BaselineRun {
   readonly rig: Pick<Rig, "now" | "waitFor" | "report">;
@@ -93,7 +91,8 @@ async function outlastAllowedLoss(run: BaselineRun): Promise<void> {
   const until = rig.now() + 1_000 * lossMs;
   // By default Linux persists writes of that age, but this machine may be set to wait much longer.
   if (lossMs >= WRITE_BACK_MS) {
-    await rig.waitFor(() => false, until - 1_000 * DIRTY_EXPIRE_MS);
+    // As in any run, a baseline's worth of writes stays at risk.
+    await rig.waitFor(() => false, until - 1_000 * load.spec.calmMs);
     await run.writeBack?.();
   }
   await rig.waitFor(() => false, until);

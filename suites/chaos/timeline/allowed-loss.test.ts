@@ -11,7 +11,7 @@ async function timesWith(folder: string, name: string) {
   const writeBacks: number[] = [];
   const run = {
     rig: { now: clock.now, waitFor: clock.until },
-    load: { spec: { workload: join(folder, name), warmUpMs: 0, calmMs: 0 } },
+    load: { spec: { workload: join(folder, name), warmUpMs: 0, calmMs: 2_000 } },
     workload: { phase: async () => undefined, warmUpWithinMs: 1_000 },
     onProgress: () => undefined,
     writeBack: async () => void writeBacks.push(seconds()),
@@ -29,7 +29,7 @@ await t.test("only what Linux persists by default is written back during the wai
     "short.http": fileWith("# @allow loss 35s"),
     "long.http": fileWith("# @allow loss 40s"),
   });
-  t.same(await timesWith(folder, "none.http"), { writeBacks: [0], faultAt: 0 });
-  t.same(await timesWith(folder, "short.http"), { writeBacks: [0], faultAt: 35 });
-  t.same(await timesWith(folder, "long.http"), { writeBacks: [0, 10], faultAt: 40 });
+  t.same(await timesWith(folder, "none.http"), { writeBacks: [0], faultAt: 2 });
+  t.same(await timesWith(folder, "short.http"), { writeBacks: [0], faultAt: 37 });
+  t.same(await timesWith(folder, "long.http"), { writeBacks: [0, 40], faultAt: 42 });
 });
