@@ -206,7 +206,7 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
   // A flush renews the time of `installed`.
   const offerFlush = `mkfifo ${CACHE_PIPE}
-    while read -r request; do
+    while read -r _; do
       ${sync(installed)}
       echo flushed >&4
     done <>${CACHE_PIPE} &`;

@@ -111,7 +111,12 @@ await t.test("a point stays open until a fault has met its hold", async (t) => {
   ] as const) {
     const { events } = await aimAt({ write: HASH, ...(mishap && { mishap }) }, 6);
     const alone = eventsNamed(events, "aimed").filter(({ isAlone }) => isAlone);
-    t.same(alone.map(({ flush }) => flush).sort(), [1, 2], `${mishap}`);
+    const flushes = alone.map(({ flush }) => Number(flush));
+    t.same(
+      flushes.sort((left, right) => left - right),
+      [1, 2],
+      `${mishap}`,
+    );
     t.equal(eventsNamed(events, "aim-missed").length, missed, `${mishap}`);
   }
 });
@@ -122,7 +127,7 @@ await t.test("an aim names its write, and that write's blocks among idle flushes
   const aims = eventsNamed(events, "aimed");
   t.same(
     aims.map(({ blocks = [] }) => blocks.map((block) => texts[block])),
-    ["order", "order", "result"].map((commit, index) => [`${commit} ${aimedAt[index]}`]),
+    ["order", "order", "result"].map((commit, index) => [`${commit} ${String(aimedAt[index])}`]),
   );
   t.same(
     aims.map(({ value }) => value),

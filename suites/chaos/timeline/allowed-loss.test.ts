@@ -10,7 +10,7 @@ async function timesWith(folder: string, name: string) {
   const seconds = (): number => clock.now() / 1_000_000;
   const writeBacks: number[] = [];
   const run = {
-    rig: { now: clock.now, waitFor: clock.until },
+    rig: { now: () => clock.now(), waitFor: clock.until.bind(clock) },
     load: { spec: { workload: join(folder, name), warmUpMs: 0, calmMs: 2_000 } },
     workload: { phase: async () => undefined, warmUpWithinMs: 1_000 },
     onProgress: () => undefined,

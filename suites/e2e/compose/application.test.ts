@@ -43,7 +43,8 @@ await t.test("the figures are the application's, at its site", options, async (t
   );
   t.match(out.replaceAll(/\s+/g, " "), /downtime .* lost writes 0 .*replied with 401/);
   t.match(system?.notes?.join(), "(app) ran at site b");
-  t.notMatch(out, /ran at site|had to survive|linearizability|duplicates/, "only with --verbose");
+  t.notMatch(out, /ran at site|had to survive|linearizability/, "only with --verbose");
+  t.match(out, /checked lost[\w\s,-]*duplicates/, "its reads by id show a second copy");
   t.notMatch(allText(join(cwd, ".faultline")), /open-sesame|incognito/);
   t.same(await leftOf(projectIn(err)), []);
 });

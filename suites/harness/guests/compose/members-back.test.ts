@@ -201,6 +201,7 @@ await t.test("only a member that is merely slow gets the advice to wait longer",
       event(0, "harness", "guest"),
       faultAt(0),
       ...boot(1_000, "b", life),
+      event(1_600, "switch s1", "announce", { state: "accepted", host: "b" }),
       event(9_000, "harness", "not-converged"),
     ];
     return lateGuestNote(recordWith({ events: events.sort((left, right) => left.at - right.at) }));
