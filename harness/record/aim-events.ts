@@ -7,7 +7,7 @@ export interface AimEvents {
   "flush-watch": None;
   /** While the harness watches: a flush is durable. `marked` counts those with the write's id. */
   "guest-flush": { number: number; marked: number; further: number };
-  /** The guest's disk stands still. The blocks are those of the last durable flush, and marked one. */
+  /** The guest's disk stalls. The blocks are those of the last durable flush, and marked one. */
   "flush-held": { blocks: readonly number[]; markedBlocks: readonly number[]; wallMs: number };
   "flush-hold-expired": None;
   /**

@@ -4,7 +4,7 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { Reading } from "./readings.ts";
-import { isDeletion } from "./showing.ts";
+import { isDeletion, keepsEarlierRequests } from "./showing.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 export const WRITE_BACK_MS = 40_000;
@@ -17,6 +17,11 @@ function covers(limitMs: number | undefined, ageMs: number | undefined): boolean
   return limitMs !== undefined && ageMs !== undefined && ageMs <= limitMs;
 }
 
+export function isWhollyAbsent({ read, showing, answer }: Reading): boolean {
+  if (showing !== "absent") return false;
+  return answer === undefined || answer.isReused === true || !keepsEarlierRequests(answer, read);
+}
+
 /** The readings to which the promise still applies, for a write of this age. */
 export function promisedOf(
   readings: readonly Reading[],
@@ -24,11 +29,11 @@ export function promisedOf(
 ): readonly Reading[] {
   const promised = readings.filter(({ read }) => !covers(read.allows?.lossMs, ageMs));
   // The address of a write that is gone may have gone to another. It looks deleted too.
-  const isGone = ({ read, showing, answer }: Reading): boolean =>
-    covers(read.allows?.wholeLossMs, ageMs) &&
-    (showing === "absent" ||
-      answer?.isReused === true ||
-      (isDeletion(read) && showing === "whole"));
+  const isGone = (reading: Reading): boolean =>
+    covers(reading.read.allows?.wholeLossMs, ageMs) &&
+    (isWhollyAbsent(reading) ||
+      reading.answer?.isReused === true ||
+      (isDeletion(reading.read) && reading.showing === "whole"));
   return promised.some(({ showing }) => showing === "absent") && promised.every(isGone)
     ? []
     : promised;

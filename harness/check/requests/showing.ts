@@ -123,6 +123,16 @@ export function isEarly(read: ReadDescription): boolean {
   return read.isEarly === true || cuts.some((cut) => showsWrite(cut, read) && isEnough(cut, read));
 }
 
+/**
+ * Whether a reply that counts as absent still has what the earlier requests of the write stored. For
+ * a deletion, that is the state before the write.
+ */
+export function keepsEarlierRequests(answer: ReadAnswer, read: ReadDescription): boolean {
+  const { unwritten, cut } = read.proof ?? {};
+  if (cut === undefined || isDeletion(read) || !isCounted(answer)) return false;
+  return answer.count > (unwritten !== undefined && isCounted(unwritten) ? unwritten.count : 0);
+}
+
 function isEnough(answer: ReadAnswer, read: ReadDescription): boolean {
   return !isCounted(answer) || answer.count >= wholeRangeOf(read).least;
 }

@@ -4,7 +4,7 @@ import type { Story } from "../../record/story.ts";
 import type { Case } from "../durability/cases.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import type { DamagedFile, FilesFinding } from "../native/lost-files.ts";
-import { allowLineFor } from "../requests/allowances.ts";
+import { allowLineFor, isWhollyAbsent } from "../requests/allowances.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { isMiss, isThere } from "../requests/readings.ts";
 import { meets } from "../requests/showing.ts";
@@ -80,7 +80,6 @@ export function allowFor(
   // Linux writes each file back by itself, so the next crash may leave a part of such a write.
   const isInSeveralFiles = new Set(files?.files.map(({ path }) => path)).size > 1;
   const isWhole =
-    !isInSeveralFiles &&
-    own.every(({ write }) => write.readings.every(({ showing }) => showing === "absent"));
+    !isInSeveralFiles && own.every(({ write }) => write.readings.every(isWhollyAbsent));
   return line === undefined ? undefined : { line, above: isWhole ? ["the write"] : placesOf(own) };
 }

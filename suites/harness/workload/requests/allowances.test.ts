@@ -3,7 +3,7 @@ import t from "tap";
 import { asRunEvent } from "../../../../harness/record/events.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
-import { proved } from "./shop.ts";
+import { proved, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 const LOSS = "# @allow loss 30s";
@@ -53,6 +53,34 @@ await t.test("above the write, a young write may be wholly absent", async (t) =>
     durability: /^fail: .*: 1 lost, .*besides, @allow accepts 1 lost write$/,
   });
   t.match(older.stories, [{ timing: /^It was acknowledged 60\.\d s before fault 1/ }]);
+});
+
+await t.test("a write of two requests must lose both of them, or neither", async (t) => {
+  const judged = async (lines: { write?: string; read?: string }, lostRows: number) => {
+    const rows: string[] = [];
+    const shop = shopWith(({ line, body }) => {
+      if (line.startsWith("POST")) return [201, { rows: rows.push(body) }];
+      const found = rows.filter((row) => line.endsWith(row));
+      return [found.length > 0 ? 200 : 404, found];
+    });
+    const file = [
+      "### write-order\nPOST http://cluster/orders\n\n{{id}}",
+      `### write-payment\n${lines.write ?? ""}\nPOST http://cluster/payments\n\n{{id}}`,
+      `### read\n${lines.read ?? ""}\nGET http://cluster/rows/{{id}}`,
+    ];
+    const load = await proved(t, shop, file.join("\n"), { skipsPauses: true });
+    await load.write(1);
+    load.skip(60_000);
+    await load.write(1);
+    load.fault();
+    rows.length -= lostRows;
+    return load.judge();
+  };
+  t.match(await judged({ write: LOSS }, 2), { durability: /^pass: @allow accepts 1 lost write/ });
+  t.match(await judged({ write: LOSS }, 1), { durability: /^fail/ });
+  t.match((await judged({}, 2)).stories, [{ allow: { above: ["the write"] } }]);
+  t.match((await judged({}, 1)).stories, [{ allow: { above: [/^read /] } }]);
+  t.match(await judged({ read: LOSS }, 1), { durability: /^pass: @allow accepts 1 lost write/ });
 });
 
 await t.test("above a read, only that read may miss a young write", async (t) => {
