@@ -100,9 +100,14 @@ export async function measurePlacements(
       await loseActiveSite(session, "restart-host", site);
     }),
   );
+  // The crash's load was sized beside the database. Across the distance it may exceed what a small
+  // pool serves, which is no failure to recover, and not the load in question.
+  const { real } = session.rig;
+  await real?.move({ ...session.plan.topology, linkDelayMs: 0 });
   /** Gets the final verdict. */
   let last = checks;
   const run = await session.judge("redundant", async () => {
+    await real?.move(session.plan.topology);
     if (!hasMoved) return;
     await place(whole, true);
     const soFar = isAsked ? session.verdictSoFar() : undefined;
