@@ -42,7 +42,7 @@ await t.test("a worker that keeps crashing fails, and is quoted", { ...options }
     webWith(""),
     [
       `  worker: ${serviceOf("mkdir /lock || { sleep 2; exit 3; }; sleep inf")}`,
-      `  tidy: ${serviceOf("mkdir /lock || { rmdir /lock; exit 1; }; sleep inf")}`,
+      `  tidy: ${serviceOf("mkdir /lock || { rm -r /lock; exit 1; }; sleep inf")}`,
     ].join("\n"),
   );
   const { status, out, err } = await inProject(cwd, `${RUN} --deadline 15s`);

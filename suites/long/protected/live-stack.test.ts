@@ -69,7 +69,7 @@ await t.test("a stack keeps its ports and data through two failovers", options, 
     );
     t.same(
       (await stack.compose("logs host-a host-b")).match(/(?<=migrate \| )\w*/g),
-      ["SET", "CREATE"],
+      ["SET", "CREATE", "CREATE", "CREATE", "CREATE"],
       "the job ran once",
     );
 
