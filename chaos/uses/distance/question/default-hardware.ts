@@ -1,4 +1,5 @@
 import { DEFAULT_POLICY } from "../../../../node/core/pair/contract/policy.ts";
+import { timingFor } from "../../../../node/core/timing.ts";
 import type { Basis } from "../../../../reports/limits/sweep.ts";
 
 /**
@@ -21,6 +22,12 @@ export const SLOW_SOFTWARE_MS = SLOW_FLUSH_MS - DEFAULT_HARDWARE.flushMs;
 export const NEGLIGIBLE_MS = 0.01;
 
 /**
+ * A host takes a slower disk out of service. It times a flush in ticks, and may count one more at
+ * each end.
+ */
+const HEALTHY_FLUSH_MAX_MS = DEFAULT_POLICY.slowDiskMs - 2 * timingFor({ peer: 0, quorum: 0 }).tick;
+
+/**
  * The hardware that has the stated time without distance. Any time beyond that of the default
  * hardware counts as flushes, because commits queue behind those.
  */
@@ -37,8 +44,7 @@ export function hardwareWithin(
   const statedMs = medianMs - (kind === "request" ? ownMs : 0);
   if (statedMs >= defaultMs) {
     const longerMs = flushes === 0 ? 0 : (statedMs - defaultMs) / flushes;
-    // The hosts would report a slower disk as faulty.
-    return { processingMs, flushMs: Math.min(flushMs + longerMs, DEFAULT_POLICY.slowDiskMs) };
+    return { processingMs, flushMs: Math.min(flushMs + longerMs, HEALTHY_FLUSH_MAX_MS) };
   }
   const scaled = (usualMs: number): number =>
     Math.max(NEGLIGIBLE_MS, (usualMs * statedMs) / defaultMs);

@@ -53,6 +53,16 @@ await t.test("a batch takes the sum of its commits", async (t) => {
   });
 });
 
+await t.test("a long stated time is no faulty disk", async (t) => {
+  for (const time of ["95ms", "150ms", "1.9s"]) {
+    const { curve, reasons } = await ask(
+      t.testdir({}),
+      `--distance 150mi --points 2 --samples 20 --base-latency ${time} --objective writep50<2s`,
+    );
+    t.equal(curve?.decision?.answer, "yes", time, { reasons });
+  }
+});
+
 await t.test("many clients take turns in two flushes", async (t) => {
   const { curve } = await ask(
     t.testdir({}),
