@@ -78,6 +78,9 @@ await t.test("an application's slow reconnect is not the site's", { ...options }
   const { status, out, err } = await inProject(cwd, line);
   t.comment(out, err);
   t.equal(status, 0, "exit status");
-  t.ok(Number(latestVerdict(cwd).recovery[0]?.measuredMs) > 30_000, "it counts as downtime");
+  // The recovery site may serve a waiting write before the first error, which splits the outage.
+  const { recovery } = latestVerdict(cwd);
+  const downMs = recovery.reduce((sum, { measuredMs }) => sum + Number(measuredMs), 0);
+  t.ok(downMs > 30_000, `it counts as downtime: ${downMs} ms`);
   t.match(checksOf(latestVerdict(cwd))["liveness"], /^pass.*without the guest's own time/);
 });
