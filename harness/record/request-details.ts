@@ -117,6 +117,8 @@ export interface RequestDetails {
   readonly exchanges?: Readonly<
     Record<string, Readonly<Record<"sent" | "reads", readonly QuotedExchange[]>>>
   >;
+  /** Beside `reads`: a login that the load had replaced was still refused at the end. */
+  readonly hasEndedLogin?: true;
   /**
    * A summary of `answers`, for each read that was asked: the write's copies in a listing, or how
    * often any other reply has its id. 0 if it is not whole, and null if the read gave no answer.
@@ -204,6 +206,7 @@ export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   reads: v.exactOptional(v.array(readSchema)),
   answers: v.exactOptional(v.record(v.string(), v.record(v.string(), answer))),
   exchanges: v.exactOptional(v.record(v.string(), v.object({ sent: quotes, reads: quotes }))),
+  hasEndedLogin: flag,
   shown: v.exactOptional(v.record(v.string(), v.nullable(count))),
   partlyShown: v.exactOptional(v.array(v.string())),
   isCut: flag,

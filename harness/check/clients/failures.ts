@@ -23,12 +23,14 @@ export function failuresIn(lines: readonly HistoryLine[]): readonly Failure[] {
   const sent = new Set(
     lines.flatMap((line) => (line.type === "invoke" && line.role !== "readback" ? line.op : [])),
   );
+  const hasEndedLogin = lines.some((line) => "details" in line && line.details.hasEndedLogin);
   return lines.flatMap((line) => {
     if (!("error" in line) || !sent.has(line.op) || line.at >= end) return [];
     const { at, error } = line;
+    const isLoggedOut = hasEndedLogin && line.details?.isLoggedOut;
     return error.startsWith(ABORTED) || error === "CLOSED"
       ? []
-      : { at, label: labelOf(error), ...(line.details?.isLoggedOut && { isLoggedOut: true }) };
+      : { at, label: labelOf(error), ...(isLoggedOut && { isLoggedOut }) };
   });
 }
 

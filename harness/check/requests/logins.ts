@@ -10,10 +10,10 @@ export function describeEndedLogins(
   operations: readonly Operation[],
   events: readonly RunEvent[],
 ): readonly string[] {
+  if (!operations.some(({ details }) => details?.hasEndedLogin)) return [];
   const replied = operations.filter(
     ({ role, end, details }) => role !== "readback" && (end.kind === "ok" || details?.isLoggedOut),
   );
-  if (!replied.some(({ details }) => details?.isLoggedOut)) return [];
   const lastAcknowledged = replied.findLastIndex(({ end }) => end.kind === "ok");
   const faults = faultsOf(events);
   const ending = faults.filter(({ at }, index) => {

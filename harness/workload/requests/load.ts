@@ -248,11 +248,23 @@ export class RequestLoad {
       withCopy: this.#withCopy,
       onProgress,
     });
+    const { renewals } = application;
     await readBack.run();
     const { failuresMs } = this.#writer;
     const exchanges = await quoteExamples(readBack, this.#reader, failuresMs, this.#aimedIds);
     const listKey = this.#isOneListing ? this.#listKey : undefined;
-    if (!this.#isClosed) recordAnswers(slot, readBack, writes, { listKey, exchanges });
+    // This writes too, so it comes after the reads.
+    const hasEndedLogin = await this.#hasEndedLogin(renewals);
+    if (!this.#isClosed)
+      recordAnswers(slot, readBack, writes, { listKey, exchanges, hasEndedLogin });
+  }
+
+  /** Whether any login that the load has replaced is still refused. */
+  async #hasEndedLogin(renewals: number): Promise<boolean> {
+    const { application, via } = this.#reader;
+    for (let renewal = this.#renewalsBefore; renewal < renewals && !this.#isClosed; renewal += 1)
+      if (await application.hasEndedLogin(via, renewal)) return true;
+    return false;
   }
 
   /** Tests whether the faults have cost the application some of its capacity. Call it last. */

@@ -122,7 +122,12 @@ for (const [level, release, name, seed] of [
         await stack.compose(`kill host-${active}`);
         t.equal(await eventually(() => askGuest(at, "GET", "written-by")), release);
         const members = new RegExp(`db healthy, seed ${seed}, cache running`);
-        t.ok(await eventually(async () => members.test(flat(await stack.faultline("status")))));
+        const showsMembers = async (): Promise<boolean> => {
+          const status = flat(await stack.faultline("status"));
+          if (!members.test(status)) throw new Error(status);
+          return true;
+        };
+        t.ok(await eventually(showsMembers));
         t.match(await stack.faultline("status"), `vm1 at level ${level}`);
       } finally {
         await stack.compose("down -v -t 0");

@@ -1,6 +1,7 @@
 /** Waits until an application serves the setup and the write of a `.http` request file. */
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../check/clients/rate-limit.ts";
-import { type Exchange, lacking } from "../sending/application.ts";
+import { lacking } from "../sending/application.ts";
+import type { Exchange } from "../sending/exchange.ts";
 import { nextId } from "../sending/ids.ts";
 import { RETRY_MS, type Reader } from "../sending/reader.ts";
 import { isSuccess } from "../syntax/expectations.ts";

@@ -6,7 +6,8 @@
 import { hasOwnRule, meets, USUAL_STATUS } from "../../../check/requests/showing.ts";
 import type { ReadDescription, ReadProof } from "../../../record/request-details.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { Exchange, Write } from "../sending/application.ts";
+import type { Write } from "../sending/application.ts";
+import type { Exchange } from "../sending/exchange.ts";
 import { canList, idsIn, nextId } from "../sending/ids.ts";
 import { awaitShown, drain, Inquiry, NO_WRITE, type Wait } from "../sending/inquiry.ts";
 import { quote } from "../sending/quotes.ts";

@@ -3,7 +3,7 @@
  * and reads the writes back. `refusal` quotes the HTTP exchanges that show the problem.
  */
 import { HarnessError, type HarnessErrorCode } from "../../../support/errors.ts";
-import type { Exchange } from "../sending/application.ts";
+import type { Exchange } from "../sending/exchange.ts";
 import { clipped, partsOf } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import { SEE_REFERENCE } from "../syntax/mistake.ts";

@@ -20,15 +20,25 @@ import type { Write } from "../sending/application.ts";
 import type { Examples } from "./examples.ts";
 import type { ReadBack } from "./final-reads.ts";
 
-/** `listKey` is present if the writes are appends to that key. */
+interface Besides {
+  /** Present if the writes are appends to that key. */
+  readonly listKey: string | undefined;
+  readonly exchanges: Examples;
+  readonly hasEndedLogin: boolean;
+}
+
 export function recordAnswers(
   slot: Slot,
   done: ReadBack,
   writes: readonly Write[],
-  { listKey, exchanges }: { readonly listKey: string | undefined; readonly exchanges: Examples },
+  { listKey, exchanges, hasEndedLogin }: Besides,
 ): void {
   const reads = done.inquiries.map((inquiry) => done.describe(inquiry));
-  const once = { reads, ...(Object.keys(exchanges).length > 0 && { exchanges }) };
+  const once = {
+    reads,
+    ...(Object.keys(exchanges).length > 0 && { exchanges }),
+    ...(hasEndedLogin && { hasEndedLogin }),
+  };
   const answers = answersOf(done);
   const finalReads = new FinalReads(reads, answers);
   const all = writes.map(({ id, isOpen }) => {

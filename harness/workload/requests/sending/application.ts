@@ -4,7 +4,7 @@
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addSecret, HIDDEN, hideSecrets } from "../../../support/secrets.ts";
+import { addSecret, HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import { isSecretName } from "../syntax/credentials.ts";
 import { objectionTo } from "../syntax/expectations.ts";
@@ -16,28 +16,11 @@ import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts
 import { type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
 import { Cookies } from "./cookies.ts";
+import { addToLog, type Exchange } from "./exchange.ts";
 import { idsIn, nextId } from "./ids.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
-
-export interface Exchange {
-  readonly request: Request;
-  readonly id: number;
-  readonly values: Values;
-  /** Null without a complete reply. */
-  readonly reply: HttpReply | null;
-  /** Null if the reply means success. */
-  readonly failure: HttpFailure | null;
-  /** The values of this exchange that later requests refer to. */
-  readonly picked: Values;
-  /** A value that a later request needs, and that the reply lacks. */
-  readonly missing?: Reference | undefined;
-  /** Why the values picked from a write's reply may not lead to that write. */
-  readonly doubt?: string | undefined;
-  /** It was refused like a request whose login has expired. */
-  readonly isLoggedOut?: true;
-}
 
 /** What is needed to read one write back. */
 export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
@@ -73,13 +56,8 @@ const LOGIN_EVERY_MS = 500;
 /** In a reply to the setup, a shorter value that no request uses is a word or a count. */
 const SECRET_LENGTH_MIN = 8;
 
-/** Several times what a quote shows, so that no secret is cut before it is hidden. */
-const LOGGED_MAX = 2_000;
-
 export class Application {
   readonly file: RequestFile;
-  /** How often it has logged in again. */
-  renewals = 0;
   /** An upper bound on the writes that it has stored. */
   writesSent = 0;
   /** A write of several requests that the proof has sent without its last one. */
@@ -97,6 +75,8 @@ export class Application {
   readonly setupRecord: SetupRecord;
   readonly #earlier: SetupRecord | undefined;
   #session: Session;
+  /** Those that a new login has replaced, in order. */
+  readonly #replaced: Session[] = [];
   /** The requests of the setup that have succeeded. */
   readonly #done = new Set<Request>();
   /** Those that are sent again when the login has expired. */
@@ -127,6 +107,11 @@ export class Application {
     const habits = this.lessons.habits[this.file.reads.indexOf(read)];
     invariant(habits !== undefined, "a read belongs to the application's file");
     return habits;
+  }
+
+  /** How often it has logged in again. */
+  get renewals(): number {
+    return this.#replaced.length;
   }
 
   get #isSetUp(): boolean {
@@ -206,6 +191,24 @@ export class Application {
     return { ...last, picked: new Map([...submission.picked, ...last.picked]) };
   }
 
+  /**
+   * Sends a write with the login that a renewal has replaced. A refusal during an outage does not
+   * show that it has ended: an application without its database may refuse every login.
+   */
+  async hasEndedLogin(via: HttpSender, renewal: number): Promise<boolean> {
+    const { jar, values: ofLogin } = this.#replaced[renewal] ?? this.#session;
+    const { id, drawn } = this.begin(nextId());
+    const values = new Map([...ofLogin, ...drawn]);
+    this.writesSent += 1;
+    for (const request of this.file.writes) {
+      const { reply, failure, picked } = await this.#exchange({ via, request, jar }, id, values);
+      if (failure !== null) return reply !== null && showsExpiredLogin(reply);
+      for (const [part, value] of picked) values.set(part, value);
+      if (this.#lackAfter(request, values) !== null) break;
+    }
+    return false;
+  }
+
   read(via: HttpSender, request: Request, write: Write): Promise<Exchange> {
     return this.#inSession(via, request, write);
   }
@@ -251,8 +254,8 @@ export class Application {
         if (this.#credentials.has(part)) session.values.set(part, value);
     }
     if (!hasSucceeded) return null;
+    this.#replaced.push(this.#session);
     this.#session = session;
-    this.renewals += 1;
     return null;
   }
 
@@ -349,22 +352,6 @@ export class Application {
       return `status ${reply.status} to another page than usual`;
     return objectionTo(reply, expectation, true);
   }
-}
-
-function addToLog(log: Exchange[], exchange: Exchange): void {
-  const { request, reply, failure } = exchange;
-  if (log.at(-2)?.request === request) log.pop();
-  const { status = 0, headers: { location } = {}, body = "" } = reply ?? {};
-  // A slice of a string would keep all of it in memory.
-  const start =
-    body.length <= LOGGED_MAX
-      ? body
-      : Buffer.from(hideSecrets(body).slice(0, LOGGED_MAX)).toString();
-  log.push({
-    ...exchange,
-    reply: reply && { status, headers: location ? { location } : {}, body: start },
-    failure: failure && { kind: failure.kind, error: failure.error },
-  });
 }
 
 export function lacking({ at, text }: Reference): string {

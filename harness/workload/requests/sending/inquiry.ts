@@ -8,7 +8,8 @@ import type { ReadAnswer, ReadDescription } from "../../../record/request-detail
 import { hasErrors, isSuccess, resultsOf } from "../syntax/expectations.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render, renderBytes } from "../syntax/variables.ts";
-import { type Exchange, lacking, type Write } from "./application.ts";
+import { lacking, type Write } from "./application.ts";
+import type { Exchange } from "./exchange.ts";
 import { idsIn, type Listing, listingOf, nextId, otherKeyThan } from "./ids.ts";
 import type { Habits } from "./lessons.ts";
 import { cleaned, valuesAgainstRules } from "./quotes.ts";

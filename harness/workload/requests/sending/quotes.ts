@@ -6,7 +6,7 @@ import { brokenFields, hasErrors, isSuccess } from "../syntax/expectations.ts";
 import { mapLeaves, parseJson } from "../syntax/json.ts";
 import { nameOf } from "../syntax/roles.ts";
 import { type Part, render } from "../syntax/variables.ts";
-import type { Exchange } from "./application.ts";
+import type { Exchange } from "./exchange.ts";
 import type { Reader } from "./reader.ts";
 
 /** Characters of each quoted line. They fill five lines of a terminal. */

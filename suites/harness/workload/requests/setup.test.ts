@@ -7,6 +7,7 @@
  * the read can find a write. `judge` reads the writes back and returns the checks' verdicts.
  */
 import t from "tap";
+import { failuresIn } from "../../../../harness/check/clients/failures.ts";
 import { describeEndedLogins } from "../../../../harness/check/requests/logins.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
@@ -97,10 +98,42 @@ await t.test("a login that a fault has ended is named, and one that has aged is 
     if (!endsAtFault) await load.write(1);
     portal.session = "forgotten";
     await untilAcknowledged(load);
+    await load.judge();
     return describeEndedLogins(operationsOf(load.history.lines), load.events);
   };
   t.match(await warningsOf(true), [/^The login did not survive 1 of 1 fault/]);
   t.same(await warningsOf(false), []);
+});
+
+await t.test("a login that is refused only during an outage has not ended", async (t) => {
+  const outageOf = async (keepsTokens: boolean) => {
+    let tokens: string[] = [];
+    let issued = 0;
+    let isDown = false;
+    const shop = shopWith(({ line, headers }, usual) => {
+      if (line !== "POST /login")
+        return !isDown && tokens.includes(String(headers.authorization)) ? usual() : [401];
+      tokens.push(`token-number-${++issued}`);
+      return [200, { token: tokens.at(-1) }];
+    });
+    const file = LOGIN + fileOf(BY_NUMBER, "Authorization: {{setup.response.body.$.token}}");
+    const load = await proved(t, shop, file);
+    await load.write(2);
+    load.fault();
+    isDown = true;
+    if (!keepsTokens) tokens = [];
+    while (issued < 2) await load.write(1);
+    isDown = false;
+    await untilAcknowledged(load);
+    t.match(await load.judge(), KEPT);
+    const { lines } = load.history;
+    return {
+      warnings: describeEndedLogins(operationsOf(lines), load.events).length,
+      isExplained: failuresIn(lines).some(({ isLoggedOut }) => isLoggedOut),
+    };
+  };
+  t.same(await outageOf(true), { warnings: 0, isExplained: false });
+  t.same(await outageOf(false), { warnings: 1, isExplained: true });
 });
 
 await t.test("a setup that fails halfway goes on from there", async (t) => {
