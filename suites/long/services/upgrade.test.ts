@@ -88,11 +88,12 @@ await t.test(
   },
 );
 
-// `RELEASE` changes the job's command. At Level 3 the boot that noticed that outlasts the takeover.
-for (const [level, release, name, seed] of [
-  [2, "114a130d", "stack", "completed"],
-  [2, "6d5c1ea6", "stack", "completed"],
-  [3, "114a130d", "checkpointed-stack", "completed with a new writable layer"],
+// This engine's Redis is another image than the fixtures' was, and `RELEASE` changes the job's
+// command. At Level 3 the boot that noticed that outlasts the takeover.
+for (const [level, release, name, layer] of [
+  [2, "114a130d", "stack", ""],
+  [2, "6d5c1ea6", "stack", ""],
+  [3, "114a130d", "checkpointed-stack", " with a new writable layer"],
 ] as const) {
   await t.test(
     `a whole stack's faultline.yml of ${release} runs with this image at Level ${level}, without init`,
@@ -121,10 +122,10 @@ for (const [level, release, name, seed] of [
         t.equal(await askGuest(at, "GET", "written-by"), release);
         await stack.compose(`kill host-${active}`);
         t.equal(await eventually(() => askGuest(at, "GET", "written-by")), release);
-        const members = new RegExp(`db healthy, seed ${seed}, cache running`);
+        const members = `(db healthy${layer}, seed completed${layer}, cache running${layer})`;
         const showsMembers = async (): Promise<boolean> => {
           const status = flat(await stack.faultline("status"));
-          if (!members.test(status)) throw new Error(status);
+          if (!status.includes(members)) throw new Error(status);
           return true;
         };
         t.ok(await eventually(showsMembers));
