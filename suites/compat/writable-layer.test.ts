@@ -6,7 +6,10 @@ import { storageScriptOf } from "../../harness/guests/compose/prepare/storage.ts
 const MEMBER = {
   name: "db",
   root: "/roots/whole/0a",
-  invocation: { command: ["redis-server"], environment: new Map(Object.entries({ B: "2", A: "1" })) },
+  invocation: {
+    command: ["redis-server"],
+    environment: new Map(Object.entries({ B: "2", A: "1" })),
+  },
   folder: "/data",
   identity: { uid: 999, gid: 998 },
   hostname: "db",
