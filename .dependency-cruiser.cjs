@@ -143,6 +143,8 @@ module.exports = {
       exportsFields: ["exports"],
       conditionNames: ["import", "node", "default", "types"],
     },
+    // Node 20 lacks this module. The one file that imports it runs in an image with Node 24.
+    builtInModules: { add: ["node:sqlite"] },
     doNotFollow: { path: "node_modules" },
     exclude: { path: "^(node/guests|chaos/cli/start/init/templates|dist)/" },
   },
