@@ -4,7 +4,7 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { Reading } from "./readings.ts";
-import { isDeletion, keepsEarlierRequests } from "./showing.ts";
+import { keepsEarlierRequests, showsRemoval } from "./showing.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 export const WRITE_BACK_MS = 40_000;
@@ -33,7 +33,7 @@ export function promisedOf(
     covers(reading.read.allows?.wholeLossMs, ageMs) &&
     (isWhollyAbsent(reading) ||
       reading.answer?.isReused === true ||
-      (isDeletion(reading.read) && reading.showing === "whole"));
+      (showsRemoval(reading.read) && reading.showing === "whole"));
   return promised.some(({ showing }) => showing === "absent") && promised.every(isGone)
     ? []
     : promised;

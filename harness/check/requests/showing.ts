@@ -123,14 +123,32 @@ export function isEarly(read: ReadDescription): boolean {
   return read.isEarly === true || cuts.some((cut) => showsWrite(cut, read) && isEnough(cut, read));
 }
 
+/** Whether a whole write leaves nothing for the read to find, as a deletion does. */
+export function showsRemoval(read: ReadDescription): boolean {
+  const { unwritten } = read.proof ?? {};
+  if (isDeletion(read)) return true;
+  return unwritten !== undefined && showingOf(unwritten, read, true) === "whole";
+}
+
 /**
  * Whether a reply that counts as absent still has what the earlier requests of the write stored. For
- * a deletion, that is the state before the write.
+ * a removal, that is the state before the write.
  */
 export function keepsEarlierRequests(answer: ReadAnswer, read: ReadDescription): boolean {
-  const { unwritten, cut } = read.proof ?? {};
-  if (cut === undefined || isDeletion(read) || !isCounted(answer)) return false;
-  return answer.count > (unwritten !== undefined && isCounted(unwritten) ? unwritten.count : 0);
+  const { proof, controls } = read;
+  if (showsRemoval(read) || !isCounted(answer)) return false;
+  if (!resemblesAny(answer, [proof?.cut, controls?.cut])) return false;
+  if (read.by === "listing") return answer.count > 0;
+  return !resemblesAny(answer, [proof?.unwritten, controls?.unwritten]);
+}
+
+function resemblesAny(answer: ReadAnswer, others: readonly (ReadAnswer | undefined)[]): boolean {
+  return others.some(
+    (other) =>
+      other?.status === answer.status &&
+      other.count === answer.count &&
+      [other.holds, other.found].join() === [answer.holds, answer.found].join(),
+  );
 }
 
 function isEnough(answer: ReadAnswer, read: ReadDescription): boolean {
@@ -139,12 +157,7 @@ function isEnough(answer: ReadAnswer, read: ReadDescription): boolean {
 
 function isLikeAbsent(answer: ReadAnswer, { proof, controls }: ReadDescription): boolean {
   if (!isCounted(answer) || answer.hasErrors) return answer.isLikeAbsent === true;
-  return [proof?.unwritten, proof?.cut, controls?.unwritten, controls?.cut].some(
-    (absent) =>
-      absent?.status === answer.status &&
-      absent.count === answer.count &&
-      [absent.holds, absent.found].join() === [answer.holds, answer.found].join(),
-  );
+  return resemblesAny(answer, [proof?.unwritten, proof?.cut, controls?.unwritten, controls?.cut]);
 }
 
 /**

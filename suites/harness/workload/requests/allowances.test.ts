@@ -3,7 +3,7 @@ import t from "tap";
 import { asRunEvent } from "../../../../harness/record/events.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
-import { proved, shopWith } from "./shop.ts";
+import { proved, type Reply, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 const LOSS = "# @allow loss 30s";
@@ -55,33 +55,67 @@ await t.test("above the write, a young write may be wholly absent", async (t) =>
   t.match(older.stories, [{ timing: /^It was acknowledged 60\.\d s before fault 1/ }]);
 });
 
-await t.test("a write of two requests must lose both of them, or neither", async (t) => {
-  const judged = async (lines: { write?: string; read?: string }, lostRows: number) => {
-    const rows: string[] = [];
-    const shop = shopWith(({ line, body }) => {
-      if (line.startsWith("POST")) return [201, { rows: rows.push(body) }];
-      const found = rows.filter((row) => line.endsWith(row));
-      return [found.length > 0 ? 200 : 404, found];
+const STATES = ["none", "new", "paid"];
+const IS_PAID = '# @expect $.state == "paid"';
+/** How a read replies when the application has this many of a write's two requests. */
+type View = (stored: number, id: string) => Reply;
+
+async function afterLosing(
+  lost: number,
+  view: View,
+  lines: { readonly write?: string; readonly read?: string },
+) {
+  const rows: string[] = [];
+  const shop = shopWith(({ line, body }) => {
+    if (line.startsWith("POST")) return [201, { rows: rows.push(body) }];
+    const id = line.split("/").at(-1) ?? "";
+    return view(rows.filter((row) => row === id).length, id);
+  });
+  const file = [
+    "### write-first\nPOST http://cluster/first\n\n{{id}}",
+    `### write-second\n${lines.write ?? ""}\nPOST http://cluster/second\n\n{{id}}`,
+    `### read\n${lines.read ?? ""}\nGET http://cluster/rows/{{id}}`,
+  ];
+  const load = await proved(t, shop, file.join("\n"), { skipsPauses: true });
+  await load.write(1);
+  load.skip(60_000);
+  await load.write(1);
+  load.fault();
+  rows.length -= lost;
+  return load.judge();
+}
+
+const ACCEPTED = { durability: /^pass: @allow accepts 1 lost write/ };
+const VIEWS: readonly (readonly [name: string, rule: string, view: View])[] = [
+  ["rows", "", (stored, id) => [stored > 0 ? 200 : 404, Array(stored).fill(id)]],
+  ["rows beside the query", "", (stored, id) => [200, { id, rows: Array(stored).fill(id) }]],
+  ["a state", IS_PAID, (stored) => (stored > 0 ? [200, { state: STATES[stored] }] : [404])],
+  ["a state beside the query", IS_PAID, (stored, id) => [200, { id, state: STATES[stored] }]],
+];
+for (const [name, read, view] of VIEWS)
+  await t.test(`a write of two requests must lose both or neither: ${name}`, async (t) => {
+    t.match(await afterLosing(2, view, { write: LOSS, read }), ACCEPTED);
+    t.match(await afterLosing(1, view, { write: LOSS, read }), { durability: /^fail/ });
+    t.match(await afterLosing(2, view, { read }), {
+      stories: [{ allow: { above: ["the write"] } }],
     });
-    const file = [
-      "### write-order\nPOST http://cluster/orders\n\n{{id}}",
-      `### write-payment\n${lines.write ?? ""}\nPOST http://cluster/payments\n\n{{id}}`,
-      `### read\n${lines.read ?? ""}\nGET http://cluster/rows/{{id}}`,
-    ];
-    const load = await proved(t, shop, file.join("\n"), { skipsPauses: true });
-    await load.write(1);
-    load.skip(60_000);
-    await load.write(1);
-    load.fault();
-    rows.length -= lostRows;
-    return load.judge();
-  };
-  t.match(await judged({ write: LOSS }, 2), { durability: /^pass: @allow accepts 1 lost write/ });
-  t.match(await judged({ write: LOSS }, 1), { durability: /^fail/ });
-  t.match((await judged({}, 2)).stories, [{ allow: { above: ["the write"] } }]);
-  t.match((await judged({}, 1)).stories, [{ allow: { above: [/^read /] } }]);
-  t.match(await judged({ read: LOSS }, 1), { durability: /^pass: @allow accepts 1 lost write/ });
-});
+    t.match(await afterLosing(1, view, { read }), { stories: [{ allow: { above: [/^read /] } }] });
+    t.match(await afterLosing(1, view, { read: `${LOSS}\n${read}` }), ACCEPTED);
+  });
+
+const DELETIONS: typeof VIEWS = [
+  ["a 404", "# @expect status 404", (stored, id) => (stored === 1 ? [200, { id }] : [404])],
+  [
+    "an empty search",
+    "# @expect $.total == 0",
+    (stored, id) => [200, stored === 1 ? { total: 1, items: [id] } : { total: 0, items: [] }],
+  ],
+];
+for (const [name, read, view] of DELETIONS)
+  await t.test(`a young deletion may be lost, if the write allows it: ${name}`, async (t) => {
+    t.match(await afterLosing(1, view, { write: LOSS, read }), ACCEPTED);
+    t.match(await afterLosing(1, view, { read }), { durability: /^fail/ });
+  });
 
 await t.test("above a read, only that read may miss a young write", async (t) => {
   const file = above("read-ledger", LOSS);
