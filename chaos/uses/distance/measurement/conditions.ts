@@ -5,7 +5,12 @@
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import { has, type Rig } from "../../../../harness/rig/rig.ts";
 import { isBetweenSites, siteOf } from "../../../../harness/rig/sites.ts";
-import { DEFAULT_HARDWARE, hardwareWithin, NEGLIGIBLE_MS } from "../question/default-hardware.ts";
+import {
+  DEFAULT_HARDWARE,
+  hardwareWithin,
+  NEGLIGIBLE_MS,
+  SLOW_FLUSH_MS,
+} from "../question/default-hardware.ts";
 import type { Experiment } from "./experiment.ts";
 
 export function linksBetweenSites({ topology }: Rig): readonly string[] {
@@ -49,4 +54,17 @@ export async function applyFlushTimes(experiment: Experiment): Promise<void> {
     const flushMs = flush?.[siteOf(host, rig.topology) ?? "a"] ?? [usualMs];
     await rig.brokenDisks.set(host, { kind: "timed", flushMs });
   }
+}
+
+/**
+ * Ends the assumption that a long stated time consists of flushes. It is the cautious one for
+ * latency and downtime. But the user has stated no such disk, so it must not prevent a rejoin.
+ */
+export async function assumeOrdinaryDisks(experiment: Experiment): Promise<void> {
+  const { bed, flush, basis, isDatabase, request } = experiment;
+  const { rig, isRealTime } = bed;
+  if (flush !== undefined || isRealTime || isDatabase !== true || !has(rig, "drives")) return;
+  if (hardwareWithin(basis, request?.ownMs).flushMs <= SLOW_FLUSH_MS) return;
+  for (const host of rig.topology.hosts)
+    await rig.brokenDisks.set(host, { kind: "timed", flushMs: [SLOW_FLUSH_MS] });
 }

@@ -17,7 +17,7 @@ import { offeredBy } from "../load/workload.ts";
 import type { Trial } from "../question/method.ts";
 import { inOnePlace, isPlain, timeEachPartOfLink, timeWithoutDistance } from "./calibration.ts";
 import { Incomplete } from "./clients.ts";
-import { applyFlushTimes, impaired } from "./conditions.ts";
+import { applyFlushTimes, assumeOrdinaryDisks, impaired } from "./conditions.ts";
 import { countFromOtherSite, countRoundTrips } from "./count.ts";
 import type { Experiment } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
@@ -78,9 +78,10 @@ export async function measurePoint(
     experiment.onStep?.(
       isSiteLost ? "losing the active site, then checking the data" : "checking the data",
     );
+    const beforeReturn = (): Promise<void> => assumeOrdinaryDisks(experiment);
     await impaired(experiment, async () => {
       if (spec.dr !== undefined) await losePrimarySite(session);
-      else if (isSiteLost) point.resyncMs = await loseActiveSite(session);
+      else if (isSiteLost) point.resyncMs = await loseActiveSite(session, { beforeReturn });
       else await session.startLoad();
     });
     if (canWrite(experiment)) {

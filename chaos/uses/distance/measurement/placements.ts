@@ -97,7 +97,7 @@ export async function measurePlacements(
   const hasMoved = await unlessIncomplete(checks, () =>
     impaired(experiment, async () => {
       await restorePlacement(experiment, false);
-      await loseActiveSite(session, "restart-host", site);
+      await loseActiveSite(session, { fault: "restart-host", site });
     }),
   );
   // The crash's load was sized beside the database. Across the distance it may exceed what a small

@@ -16,17 +16,22 @@ const TAKEOVER_ALLOWANCE_MS = 10_000;
 /** How long site a stays down after the takeover. The resync copies the writes of this time. */
 const STANDALONE_US = 500_000;
 
+interface SiteLoss {
+  /** `restart-host` crashes only the site's host, and leaves its clients running. */
+  readonly fault?: "cut-site-power" | "restart-host";
+  readonly site?: SiteName;
+  readonly beforeReturn?: () => Promise<void>;
+}
+
 /**
  * Cuts the power of the active site, and restores it after the other has taken over.
  *
- * @param fault `restart-host` crashes only the site's host, and leaves its clients running
  * @returns the milliseconds from the site's return to redundancy
  * @throws Incomplete when the other site does not take over, or the pair does not become redundant
  */
 export async function loseActiveSite(
   session: ScriptedSession,
-  fault: "cut-site-power" | "restart-host" = "cut-site-power",
-  site: SiteName = "a",
+  { fault = "cut-site-power", site = "a", beforeReturn }: SiteLoss,
 ): Promise<number> {
   const { rig, injections } = session;
   const spec = session.plan.topology;
@@ -54,6 +59,7 @@ export async function loseActiveSite(
     );
   }
   await rig.until(rig.now() + STANDALONE_US + 2_000 * spec.linkDelayMs);
+  await beforeReturn?.();
   await injections.heal(loss);
   const returnedAt = rig.now();
   await untilRedundant(session, "the site's return");

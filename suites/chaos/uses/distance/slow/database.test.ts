@@ -54,13 +54,15 @@ await t.test("a batch takes the sum of its commits", async (t) => {
 });
 
 await t.test("a long stated time is no faulty disk", async (t) => {
-  for (const time of ["95ms", "150ms", "1.9s"]) {
-    const { curve, reasons } = await ask(
-      t.testdir({}),
-      `--distance 150mi --points 2 --samples 20 --base-latency ${time} --objective writep50<2s`,
-    );
-    t.equal(curve?.decision?.answer, "yes", time, { reasons });
-  }
+  const question = "--distance 150mi --points 2 --samples 20 --objective writep50<2s";
+  for (const level of [2, 3])
+    for (const time of ["76ms", "95ms", "150ms", "1.9s"]) {
+      const flags = `${question} --level ${level} --base-latency ${time}`;
+      const { curve, reasons } = await ask(t.testdir({}), flags);
+      t.match(curve, { level, decision: { answer: "yes" } }, flags, { reasons });
+    }
+  const { curve } = await ask(t.testdir({}), `${question} --level 3 --flush 80ms`);
+  t.equal(curve?.decision?.answer, "no", "stated disks of that speed prevent the rejoin");
 });
 
 await t.test("many clients take turns in two flushes", async (t) => {
