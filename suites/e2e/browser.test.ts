@@ -66,7 +66,10 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
   await page.getByText("All recorded events").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");
-  const found = await region("Events").locator("details tbody tr:visible").allTextContents();
+  const rows = region("Events").locator("details tbody tr:visible");
+  // The browser lays out the list in a later frame, once it is near the screen.
+  await rows.first().waitFor();
+  const found = await rows.allTextContents();
   t.match(found, { length: 1, 0: /^\s*3\.571\s*host a.*standalone/s });
   await page.getByRole("button", { name: "Copy" }).click();
   await page.getByRole("button", { name: "Copied" }).waitFor();

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
+import { ROOTS_VOLUME } from "../../../harness/guests/compose/project/hand-over.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { background, faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
@@ -31,6 +32,8 @@ await fullSizeTest("with FSYNC=off, acknowledged writes are lost", { ...options 
 
 for (const signal of SIGNALS) {
   await t.test(`nothing remains after ${signal}`, { ...options }, async (t) => {
+    // An engine's first run creates this cache, which is meant to stay.
+    await docker("volume", "create", ROOTS_VOLUME);
     const volumes = await docker("volume", "ls", "-q");
     const running = faultline(RUN, copyOfGuestbook(t));
     t.teardown(() => running.stop());
