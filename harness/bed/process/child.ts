@@ -132,6 +132,14 @@ export function waitForEnd(child: Child, withinMs: number): Promise<boolean> {
   return within(ended, withinMs, Error).catch(() => false);
 }
 
+/** Closes its stdin, and kills it if that is not enough. False only if it also outlasts SIGKILL. */
+export async function endChild(child: Child, eachStepMs: number): Promise<boolean> {
+  child.stdin.end();
+  if (await waitForEnd(child, eachStepMs)) return true;
+  child.kill();
+  return waitForEnd(child, eachStepMs);
+}
+
 /** Last lines of a text file, joined by ` | `; empty when there is none. For error messages. */
 export function lastLines(file: string, count = 4): string {
   const tail = hideSecrets(readOrEmpty(file)).slice(-2_000).trim();

@@ -22,7 +22,7 @@ import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DATA_DIR, INSTALLED, LOOP_LINK } from "../../../../node/block/sandbox-script.ts";
 import { withSyncRelay } from "../../../../node/block/sync-relay.ts";
-import { type Child, lastLines, spawnChild, waitForEnd } from "../../../bed/process/child.ts";
+import { type Child, endChild, lastLines, spawnChild } from "../../../bed/process/child.ts";
 import { within } from "../../../bed/process/deadline.ts";
 import { readLines } from "../../../bed/process/lines.ts";
 import { mounterHere } from "../../../bed/process/mount-tools.ts";
@@ -187,10 +187,8 @@ export class NodeDisk {
   /** Names the disk if its process does not end. */
   async close(): Promise<readonly string[]> {
     const child = await this.#process.catch(() => null);
-    child?.stdin.end();
-    if (child === null || (await waitForEnd(child, END_MS))) return [];
-    child.kill();
-    return [child.name];
+    if (child === null || (await endChild(child, END_MS))) return [];
+    return [`${child.name} (${child.pid})`];
   }
 
   get #names(): string {
