@@ -1,16 +1,15 @@
 /** Reads the events of a JSON history, in one array or one to a line, without rounding numbers. */
-import { linesOf, parseJson, type RecordFile } from "../../record/reader.ts";
+import { linesOf, type parseJson, type RecordFile } from "../../record/reader.ts";
 import type { Json } from "../../record/types.ts";
+import { messageOf } from "../../support/errors.ts";
+import { parseExactJson } from "../../support/input/exact-json.ts";
 import { isList, literal, parseNumber } from "../shared/values.ts";
 import { badHistory } from "./bad-history.ts";
 import { DEPTH_MAX, TOO_DEEP } from "./edn.ts";
 
 export const isJsonArray = (text: string): boolean => /^\s*\[\s*[{\]]/.test(text);
 
-/** A double holds every number of up to 15 digits. */
-const MAY_ROUND = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE])/;
-/** These patterns also match whole strings, to skip the numbers and brackets inside them. */
-const NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** Also matches whole strings, to skip the brackets inside them. */
 const BRACKET = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{}]/g;
 
 /**
@@ -44,11 +43,12 @@ export function jsonEvents<Event>(
 }
 
 function parseExactly(text: string): ReturnType<typeof parseJson> {
-  const json = parseJson(text);
-  if (!json.ok || !MAY_ROUND.test(text)) return json;
-  const exact = (token: string): string =>
-    token.startsWith('"') ? token : JSON.stringify(parseNumber(token) ?? literal(token));
-  return parseJson(text.replaceAll(NUMBER, exact));
+  try {
+    const value = parseExactJson(text, (number) => parseNumber(number) ?? literal(number));
+    return { ok: true, value };
+  } catch (error: unknown) {
+    return { ok: false, why: messageOf(error) };
+  }
 }
 
 function parseArray(text: string, name: string): RecordFile<Json> {

@@ -10,7 +10,7 @@ import { isSecretName } from "../syntax/credentials.ts";
 import { objectionTo } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
-import { mapLeaves, parseJson } from "../syntax/json.ts";
+import { jsonOf, mapLeaves } from "../syntax/json.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts";
 import { type Read, type Request, renderMessage } from "../syntax/request.ts";
@@ -262,7 +262,7 @@ export class Application {
   async #sendStep(via: Sender, request: Request, { jar, values }: Session): Promise<Exchange> {
     const exchange = await this.#exchange({ via, request, jar }, this.setupRecord.id, values);
     for (const value of exchange.picked.values()) addSecret(value.trim());
-    const json = exchange.failure === null ? parseJson(exchange.reply?.body ?? "") : undefined;
+    const json = exchange.failure === null && exchange.reply ? jsonOf(exchange.reply) : undefined;
     mapLeaves(json, (leaf) => leaf.length >= SECRET_LENGTH_MIN && addSecret(leaf));
     return exchange;
   }

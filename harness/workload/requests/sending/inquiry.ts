@@ -166,7 +166,7 @@ export class Inquiry {
       holds,
       error: said === "" ? failure.error : `${failure.error}: ${said}`,
       ...(found.length > 0 && { found }),
-      ...(hasErrors(reply.body) && { hasErrors: true }),
+      ...(hasErrors(reply) && { hasErrors: true }),
       ...(isLikeAbsent && { isLikeAbsent }),
     };
   }

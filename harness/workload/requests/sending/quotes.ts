@@ -3,7 +3,7 @@ import type { QuotedExchange } from "../../../record/story.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import { hideCredentials, isSecretName } from "../syntax/credentials.ts";
 import { brokenFields, hasErrors, isSuccess } from "../syntax/expectations.ts";
-import { mapLeaves, parseJson } from "../syntax/json.ts";
+import { jsonOf, mapLeaves } from "../syntax/json.ts";
 import { nameOf } from "../syntax/roles.ts";
 import { type Part, render } from "../syntax/variables.ts";
 import type { Exchange } from "./exchange.ts";
@@ -48,10 +48,11 @@ export function partsOf(
   const secrets = request.parts.filter(isSecret).map((part) => [part, HIDDEN] as const);
   const masked = new Map([...values, ...secrets]);
   const { status, headers, body = "", bytes } = reply ?? {};
-  const hidesValues = isSetup && (status ?? 0) < 400 && !hasErrors(body) && body !== "";
+  const message = reply ?? { body };
+  const hidesValues = isSetup && (status ?? 0) < 400 && !hasErrors(message) && body !== "";
   const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
   const isFile = bytes !== undefined && isSuccess(status ?? 0);
-  const text = hidesValues ? mapLeaves(parseJson(body) ?? "", () => HIDDEN) : body;
+  const text = hidesValues ? mapLeaves(jsonOf(message) ?? "", () => HIDDEN) : body;
   const clean = (line: string): string => cleaned(line, reader);
   return [
     clean(`${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`),

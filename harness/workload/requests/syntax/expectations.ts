@@ -5,15 +5,16 @@
  */
 import { USUAL_STATUS } from "../../../check/requests/showing.ts";
 import type { HttpReply } from "../../clients/http.ts";
-import { type FieldReader, fieldReader } from "./fields.ts";
-import { entriesOf, parseJson } from "./json.ts";
+import { type FieldReader, fieldReader, valueReader } from "./fields.ts";
+import { entriesOf, jsonOf, valueAt } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 
-interface Condition {
-  /** As the file has it. */
-  readonly text: string;
+/** One rule. `text` is as the file has it. */
+interface Condition extends Line {
   readonly section: "body" | "headers";
   readonly holds: (reply: HttpReply) => boolean;
+  /** Whether its path matches nothing, although the rule is not `== null`. */
+  readonly isUnmatched: (reply: HttpReply) => boolean;
   /** The header or the value in the body that it tests. Undefined if it tests the whole body. */
   readonly field: { readonly path: string; readonly read: FieldReader } | undefined;
 }
@@ -56,8 +57,12 @@ function parseCondition(line: Line): Condition {
       ? found === wanted
       : (found?.includes(wanted ?? operand) ?? false);
   const field = path === "*" ? undefined : { path, read };
+  const value = valueReader({ section, path }, line);
+  const mayBeMissing = operator === "==" && operand === "null";
   return {
     text: line.text,
+    at: line.at,
+    isUnmatched: (reply) => !mayBeMissing && value(reply) === undefined,
     section,
     holds: (reply) => matches(read(reply)) !== isNegated,
     field,
@@ -95,6 +100,14 @@ export function brokenFields(
   );
 }
 
+/**
+ * The rules whose path matches nothing in the reply, except `== null`. The proof refuses them: with
+ * a misspelt path, `!=` and `lacks` would hold for every reply.
+ */
+export function unmatchedRules(reply: HttpReply, { conditions }: Expectation): readonly Line[] {
+  return conditions.filter(({ isUnmatched }) => isUnmatched(reply));
+}
+
 /** The rule for the status and then each condition, as a record names them. */
 export function rulesOf({ statuses, conditions }: Expectation): readonly string[] {
   const status = statuses.length === 0 ? USUAL_STATUS : `status ${statuses.join(" ")}`;
@@ -113,15 +126,14 @@ function hasStatus({ status }: HttpReply, statuses: readonly string[]): boolean 
 }
 
 /** A rule on the body replaces the rule on `errors`. */
-function reportsErrors({ status, body }: HttpReply, conditions: readonly Condition[]): boolean {
-  return (
-    isSuccess(status) && !conditions.some(({ section }) => section === "body") && hasErrors(body)
-  );
+function reportsErrors(reply: HttpReply, conditions: readonly Condition[]): boolean {
+  const hasOwnRule = conditions.some(({ section }) => section === "body");
+  return isSuccess(reply.status) && !hasOwnRule && hasErrors(reply);
 }
 
-export function hasErrors(body: string): boolean {
+export function hasErrors(reply: { readonly body: string }): boolean {
   // Avoids parsing a long reply that cannot have that field.
-  if (!body.includes('"errors"')) return false;
-  const errors = new Map(entriesOf(parseJson(body))).get("errors");
+  if (!reply.body.includes('"errors"')) return false;
+  const errors = valueAt(jsonOf(reply), ["errors"]);
   return typeof errors === "object" ? entriesOf(errors).length > 0 : Boolean(errors);
 }

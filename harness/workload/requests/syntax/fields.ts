@@ -2,7 +2,7 @@
  * Reads one value out of a request or a reply: a header, the body, or a value in JSON or HTML. The
  * variables and `# @expect` rules of a `.http` request file use it.
  */
-import { entriesOf, keysOf, parseJson, textAt } from "./json.ts";
+import { jsonOf, keysOf, textOfValue, valueAt } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { ReplyField } from "./scripts.ts";
 
@@ -23,14 +23,20 @@ const ATTRIBUTE = /([\w:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"'>]+))/g;
 const ENTITY = /&(?:amp|#(x[\da-f]{1,4}|\d{1,5}));/gi;
 
 /** @throws HarnessError BAD_SCENARIO for a path that does not name one value */
-export function fieldReader({ section, path }: ReplyField, use: Line): FieldReader {
+export function fieldReader(field: ReplyField, use: Line): FieldReader {
+  const read = valueReader(field, use);
+  return (message) => textOfValue(read(message));
+}
+
+/** As `fieldReader`, but a value of JSON keeps its type, and null differs from a missing value. */
+export function valueReader({ section, path }: ReplyField, use: Line): (it: Message) => unknown {
   if (section === "headers")
-    return ({ headers }) => new Map(entriesOf(headers)).get(path.toLowerCase())?.toString();
+    return ({ headers }) => valueAt(headers, [path.toLowerCase()])?.toString();
   if (path === "*") return ({ body }) => body;
   const xpath = ATTRIBUTE_PATH.exec(path);
   if (xpath !== null) return ({ body }) => attributeIn(body, xpath);
   const keys = keysOf(path);
-  if (keys !== null) return ({ body }) => textAt(parseJson(body), keys);
+  if (keys !== null) return (message) => valueAt(jsonOf(message), keys);
   throw mistake(use, `the path ${path} is not supported`, "Name one value, as in $.items[0].id.");
 }
 

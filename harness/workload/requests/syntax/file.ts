@@ -12,6 +12,7 @@ import { addSecret } from "../../../support/secrets.ts";
 import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
+import { parseExpectation } from "./expectations.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
 import { credentialsOf, isLogin } from "./login.ts";
 import { type Line, mistake } from "./mistake.ts";
@@ -143,7 +144,10 @@ function compileRead(block: Block, sources: Sources): Read {
   const byReply = isByLast ? "reply" : "step";
   const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
   const allows = allowancesOf(block, sources.roles.writes);
-  return { ...request, name: nameOf(block), by, ...(allows && { allows }) };
+  const lines = block.directives.filter(({ name }) => name === "undone");
+  const undone = lines.length === 0 ? undefined : parseExpectation(lines);
+  const undoneRules = lines.map(({ text }) => text);
+  return { ...request, name: nameOf(block), by, undone, undoneRules, ...(allows && { allows }) };
 }
 
 /** @param retried the requests that can be retried */

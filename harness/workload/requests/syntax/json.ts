@@ -1,18 +1,32 @@
 /** Reads values out of the JSON bodies of replies. */
+import { parseNumber } from "../../../check/shared/values.ts";
+import { parseExactJson } from "../../../support/input/exact-json.ts";
 
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-/** A double holds this many digits exactly. */
-const DIGITS_MAX = 15;
+/** A number that a double cannot hold, such as a 64-bit key, stays a string of its digits. */
+function exactValueOf(number: string): number | string {
+  const value = parseNumber(number);
+  const isHeld = typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  return isHeld ? value : number;
+}
 
-/** Long numbers, such as 64-bit keys, become strings. Undefined if the text is not JSON. */
+/** Undefined if the text is not JSON. For a request or a reply, call `jsonOf`. */
 export function parseJson(text: string): unknown {
-  const exact = (token: string): string =>
-    token.length > DIGITS_MAX && !token.startsWith('"') ? `"${token}"` : token;
   try {
-    return JSON.parse(text.trim().replace(TOKEN, exact));
+    return parseExactJson(text.trim(), exactValueOf);
   } catch {
     return undefined;
   }
+}
+
+const parsed = new WeakMap<object, unknown>();
+
+/**
+ * The body as plain values, or undefined if it is not JSON. Each message object is parsed once, so
+ * callers share the result and must not change it.
+ */
+export function jsonOf(message: { readonly body: string }): unknown {
+  if (!parsed.has(message)) parsed.set(message, parseJson(message.body));
+  return parsed.get(message);
 }
 
 const STEP = /\.?\[(?:(\d+)|'([^']*)'|"([^"]*)")\]|\.([^\s.[\]*()]+)/gy;
@@ -26,11 +40,25 @@ export function keysOf(path: string): readonly string[] | null {
   return matches.map(([, ...groups]) => groups.join(""));
 }
 
+/** Undefined if the keys lead to nothing. */
+export function valueAt(json: unknown, keys: readonly string[]): unknown {
+  return keys.reduce(childOf, json);
+}
+
+function childOf(parent: unknown, key: string): unknown {
+  if (typeof parent !== "object" || parent === null) return undefined;
+  const property = Object.getOwnPropertyDescriptor(parent, key);
+  return property?.enumerable ? property.value : undefined;
+}
+
 /** A string as it is, and any other value as JSON. Undefined for null or a missing value. */
+export function textOfValue(value: unknown): string | undefined {
+  if (value === undefined || value === null) return undefined;
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
 export function textAt(json: unknown, keys: readonly string[]): string | undefined {
-  const found = keys.reduce((value, key) => new Map(entriesOf(value)).get(key), json);
-  if (found === undefined || found === null) return undefined;
-  return typeof found === "string" ? found : JSON.stringify(found);
+  return textOfValue(valueAt(json, keys));
 }
 
 export function entriesOf(value: unknown): readonly [string, unknown][] {

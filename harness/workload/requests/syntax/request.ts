@@ -38,7 +38,12 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
 }
 
 /** Until the proof, one that states an invariant counts as a listing. */
-export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {}
+export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {
+  /** From `# @undone`. A reply that meets all of it counts as absent. */
+  readonly undone: Expectation | undefined;
+  /** The texts of those lines. */
+  readonly undoneRules: readonly string[];
+}
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
 
@@ -72,6 +77,9 @@ export function compileRequest(block: Block, sources: Sources): Request {
   const content = sameBytes && compileContent(sameBytes, compiler, sources);
   if (sameBytes !== undefined && !sources.roles.reads.includes(block))
     throw mistake(sameBytes, "only a read can require the bytes of a file");
+  const undone = block.directives.find(({ name }) => name === "undone");
+  if (undone !== undefined && !sources.roles.reads.includes(block))
+    throw mistake(undone, "@undone applies only to a read", "Put it above the read.");
   const { method, flags } = raw;
   const notes = notesOn(block, raw);
   const { at } = raw.url;

@@ -55,8 +55,8 @@ const NAME = /^\s*(?:#+|\/{2,})\s*@name(?:\s*=|\s)\s*(\S.*)/;
 /** `# @host = …` is a variable that was commented out. */
 const DIRECTIVE = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)(.*)/;
 const FLAGS = ["no-redirect", "no-cookie-jar", "retry"];
-/** The first four are read elsewhere. The others only affect an editor. */
-const OTHER_DIRECTIVES = ["name", "expect", "allow", "environment", "no-log", "note"];
+/** The first five are read elsewhere. The others only affect an editor. */
+const OTHER_DIRECTIVES = ["name", "expect", "undone", "allow", "environment", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
 const METHOD =
   /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|PROPFIND|PROPPATCH|MKCOL|MKCALENDAR|REPORT|SEARCH|COPY|MOVE|LOCK|UNLOCK)\s+/i;
