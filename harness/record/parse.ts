@@ -5,15 +5,15 @@
 
 import * as v from "valibot";
 import { asRunEvent } from "./events.ts";
+import type { StoredLine } from "./history-line.ts";
 import { requestDetailsSchema } from "./request-details.ts";
-import {
-  type HistoryEvent,
-  type HistoryLine,
-  type HistoryPhase,
-  type Json,
-  type OperationName,
-  RECORD_SCHEMA,
-  type RunEvent,
+import type {
+  HistoryEvent,
+  HistoryLine,
+  HistoryPhase,
+  Json,
+  OperationName,
+  RunEvent,
 } from "./types.ts";
 
 export type Parsed<T> =
@@ -43,7 +43,22 @@ const PHASES = {
   end: true,
 } as const satisfies Record<HistoryPhase["phase"], true>;
 
+/** A line of today's format. The lines of a file go through `HistoryDoor` instead. */
 export function parseHistoryLine(value: unknown): Parsed<HistoryLine> {
+  const parsed = parseStoredLine(value);
+  return parsed.ok ? withValidDetails(parsed.value) : parsed;
+}
+
+export function withValidDetails(line: StoredLine): Parsed<HistoryLine> {
+  if (hasValidDetails(line)) return right(line);
+  return wrong('"details" must be those of a request file (docs/reference/record.md)');
+}
+
+function hasValidDetails(line: StoredLine): line is HistoryLine {
+  return !("details" in line) || v.is(requestDetailsSchema, line.details);
+}
+
+export function parseStoredLine(value: unknown): Parsed<StoredLine> {
   if (!isFields(value)) return wrong("expected an object");
   const type = value["type"];
   if (type === "header") return parseHeader(value);
@@ -83,11 +98,9 @@ export function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-function parseHeader(fields: Fields): Parsed<HistoryLine> {
+function parseHeader(fields: Fields): Parsed<StoredLine> {
   const { schema, scenario, seed } = fields;
-  if (schema !== RECORD_SCHEMA) {
-    return wrong(`"schema" is ${JSON.stringify(schema)}, this reader knows ${RECORD_SCHEMA}`);
-  }
+  if (typeof schema !== "number") return wrong('"schema" must be a number');
   if (typeof scenario !== "string") return wrong('"scenario" must be a string');
   if (typeof seed !== "number") return wrong('"seed" must be a number');
   return right({ type: "header", schema, scenario, seed });
@@ -97,14 +110,12 @@ function parseOperation(
   fields: Fields,
   type: HistoryEvent["type"],
   at: number,
-): Parsed<HistoryLine> {
+): Parsed<StoredLine> {
   const { process, op, value, error, workload, body, details } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
   if (type === "invoke") return parseInvoke(fields, { at, process, op });
-  if (details !== undefined && !v.is(requestDetailsSchema, details))
-    return wrong('"details" must be those of a request file (docs/reference/record.md)');
-  const common = { at, process, op, ...(details && { details }) };
+  const common = { at, process, op, ...(details !== undefined && { details }) };
   if (type === "ok") {
     const line = { type, ...common, value: (value ?? null) as Json };
     if (typeof workload === "string") return right({ ...line, workload });
@@ -118,7 +129,7 @@ function parseOperation(
 function parseInvoke(
   fields: Fields,
   common: { readonly at: number; readonly process: number; readonly op: number },
-): Parsed<HistoryLine> {
+): Parsed<StoredLine> {
   const { f, key, expected, site, vm, node, workload } = fields;
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";

@@ -5,8 +5,9 @@
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { HarnessError, messageOf } from "../support/errors.ts";
-import { isFields, type Parsed, parseEvent, parseHistoryLine } from "./parse.ts";
+import { isFields, type Parsed, parseEvent } from "./parse.ts";
 import { type HistoryLine, RECORD_SCHEMA, type RunEvent } from "./types.ts";
+import { HistoryDoor } from "./upgrade/history.ts";
 
 /** Maximum line length in bytes. A list of 64 elements of 100 bytes takes 7 KiB. */
 const LINE_MAX = 16 * 1024 * 1024;
@@ -27,23 +28,29 @@ export interface RecordFile<Line> {
 }
 
 /**
- * Lines of a history one by one, the header first; memory holds one line and one chunk.
+ * Lines of a history one by one, the header first. Memory holds one line and one chunk, unless the
+ * history needs an upgrade.
  *
  * @throws HarnessError BAD_RECORD naming file and line
  */
 export function* historyLines(path: string): Generator<HistoryLine, Truncation | null> {
+  const door = new HistoryDoor(path, (line, why) => badRecord(path, line, why));
   let count = 0;
-  const truncated = yield* parsedLines(path, (value): Parsed<HistoryLine> => {
-    const parsed = parseHistoryLine(value);
+  const parse = (value: unknown, line: number): Parsed<HistoryLine | null> => {
     count += 1;
-    if (!parsed.ok || (parsed.value.type === "header") === (count === 1)) return parsed;
-    return {
-      ok: false,
-      why: count === 1 ? "the first line must be the header" : "a second header",
-    };
-  });
-  if (count === 0) throw badRecord(path, 1, "expected a header line, found no complete line");
-  return truncated;
+    if (!isFields(value) || (value["type"] === "header") === (count === 1))
+      return door.admit(value, line);
+    const why = count === 1 ? "the first line must be the header" : "a second header";
+    return { ok: false, why };
+  };
+  try {
+    const truncated = yield* parsedLines(path, parse);
+    if (count === 0) throw badRecord(path, 1, "expected a header line, found no complete line");
+    return truncated;
+  } finally {
+    // A report shows the lines before a damaged one.
+    yield* door.release();
+  }
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
@@ -90,15 +97,15 @@ function collect<Line>(source: Generator<Line, Truncation | null>): RecordFile<L
 
 function* parsedLines<Line>(
   path: string,
-  parse: (value: unknown) => Parsed<Line>,
+  parse: (value: unknown, line: number) => Parsed<Line | null>,
 ): Generator<Line, Truncation | null> {
   for (const { text, line, isWhole } of rawLines(path)) {
     if (text.trim() === "") continue;
     const json = parseJson(text);
     if (!json.ok && !isWhole) return { line, text };
-    const parsed = json.ok ? parse(json.value) : json;
+    const parsed = json.ok ? parse(json.value, line) : json;
     if (!parsed.ok) throw badRecord(path, line, parsed.why);
-    yield parsed.value;
+    if (parsed.value !== null) yield parsed.value;
   }
   return null;
 }

@@ -28,7 +28,7 @@ import { parseArgs } from "node:util";
 import * as v from "valibot";
 import { readSecrets } from "../../node/native/secrets.ts";
 import { isFields } from "../record/parse.ts";
-import { RECORD_SCHEMA } from "../record/types.ts";
+import { HISTORY_SCHEMA } from "../record/schemas.ts";
 import { openHistory } from "../record/writer.ts";
 import { LONE_COMMANDS } from "../rig/client.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -196,7 +196,7 @@ async function main(): Promise<void> {
   const now = (): number => Number(process.hrtime.bigint() / 1_000n) - file.runStartUs;
   const history = openHistory(file.historyFile);
   const { scenario, seed } = file;
-  history.write({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
+  history.write({ type: "header", schema: HISTORY_SCHEMA, scenario, seed });
   const leave = (): void => {
     history.close();
     process.exit(0);

@@ -1,9 +1,11 @@
 /** Repeats a recorded run. A simulation must match byte for byte, a real run by its verdict. */
+
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Difference, differenceOf } from "../../../harness/record/first-difference.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Verdict } from "../../../harness/record/types.ts";
+import { currentBytes } from "../../../harness/record/upgrade/bytes.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
@@ -51,7 +53,7 @@ export async function replayExactly(
   const own = outcome.verdict.verdict;
   const compared = COMPARED.filter((file) => folder !== null && existsSync(join(folder, file)));
   for (const file of compared) {
-    const stored = readFileSync(join(folder ?? "", file));
+    const stored = currentBytes(folder ?? "", file);
     const found = differenceOf(stored, readFileSync(join(outcome.folder, file)));
     if (found === null) continue;
     // Another commit may behave differently without being wrong.

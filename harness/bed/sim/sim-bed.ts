@@ -3,18 +3,14 @@
  * faults as the beds of real processes, in virtual time. A system builds its simulated nodes and
  * links on `world`, and passes them to `bringUp`.
  */
+
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { FieldsOf } from "../../record/events.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
-import {
-  type EventName,
-  type HistoryLine,
-  type Micros,
-  RECORD_SCHEMA,
-  type RunEvent,
-} from "../../record/types.ts";
+import { HISTORY_SCHEMA } from "../../record/schemas.ts";
+import type { EventName, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { openHistory } from "../../record/writer.ts";
 import type { Bed, Carried, Simulator } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay, ProcessExit } from "../../rig/rig.ts";
@@ -64,7 +60,7 @@ export class SimBed implements Bed {
     const { scenario, seed } = options;
     this.#runDir = options.runDir;
     this.world = createWorld(options, (name, status) => this.endedByItself(name, status));
-    this.world.log.record({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
+    this.world.log.record({ type: "header", schema: HISTORY_SCHEMA, scenario, seed });
   }
 
   /** Takes a system's nodes and links, and starts the nodes in their order. */

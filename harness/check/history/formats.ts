@@ -1,7 +1,9 @@
 /** Recognises the format of a history by its content, and parses it. */
-import { isFields, parseHistoryLine } from "../../record/parse.ts";
+
+import { isFields } from "../../record/parse.ts";
 import type { Truncation } from "../../record/reader.ts";
 import type { HistoryLine, Json } from "../../record/types.ts";
+import { HistoryDoor } from "../../record/upgrade/history.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type AnyOperation, allOperationsOf } from "../shared/operations.ts";
 import { fieldOf, idOf, isList, isNumber } from "../shared/values.ts";
@@ -71,19 +73,21 @@ function parseOwn(text: string, name: string, model?: ModelName): Omit<History, 
   const implied = /"workload"\s*:/.test(text.slice(firstCall)) ? undefined : model;
   const open = new Map<Json | undefined, Json>();
   let count = 0;
-  const { lines, truncated } = jsonEvents(text, name, (event, line): HistoryLine => {
-    const refusal = (why: string): Error =>
-      isArray ? badHistory(name, null, `element ${line}: ${why}`) : badHistory(name, line, why);
+  const refusal = (line: number, why: string): Error =>
+    isArray ? badHistory(name, null, `element ${line}: ${why}`) : badHistory(name, line, why);
+  const door = new HistoryDoor(name, refusal);
+  const { lines: current, truncated } = jsonEvents(text, name, (event, line) => {
     const [type, op, f] = ["type", "op", "f"].map((field) => fieldOf(event, field));
     if (type === "invoke") open.set(op, event);
-    const parsed = parseHistoryLine(asRecorded(event, open.get(op), implied));
+    const parsed = door.admit(asRecorded(event, open.get(op), implied), line);
     if (type !== "invoke") open.delete(op);
-    if (!parsed.ok) throw refusal(parsed.why + (typeof f === "string" ? modelHint(f) : ""));
+    if (!parsed.ok) throw refusal(line, parsed.why + (typeof f === "string" ? modelHint(f) : ""));
     count += 1;
     if (isArray || (type === "header") === (count === 1)) return parsed.value;
-    throw refusal(count === 1 ? "the first line must be the header" : "a second header");
+    throw refusal(line, count === 1 ? "the first line must be the header" : "a second header");
   });
   if (count === 0 && !isArray) throw badHistory(name, 1, "expected a complete header line");
+  const lines = [...current, ...door.release()];
   const mixed = model === undefined ? null : mixedStores(lines, model);
   if (mixed !== null) throw badHistory(name, null, mixed);
   try {

@@ -6,7 +6,8 @@
  * been replaced but still claims the role. A peer is a node of a system without a single primary.
  */
 
-import { type HistoryLine, type Micros, RECORD_SCHEMA } from "../../record/types.ts";
+import { HISTORY_SCHEMA } from "../../record/schemas.ts";
+import type { HistoryLine, Micros } from "../../record/types.ts";
 import {
   type Clock,
   type DialOptions,
@@ -217,7 +218,7 @@ export class ExternalClients {
     });
     this.#history = history;
     const probePeriodMs = spec.probePeriodMs ?? this.#servers.probePeriodMs ?? PROBE_PERIOD_MS;
-    write({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
+    write({ type: "header", schema: HISTORY_SCHEMA, scenario, seed });
     const load = new RunningLoad({
       spec: { ...spec, probePeriodMs },
       targets: sites.map((site) => ({ site: `site-${site}`, target: endpointAt(site) })),

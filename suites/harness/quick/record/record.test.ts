@@ -15,7 +15,7 @@ import { openEvents, openHistory, writeDocument } from "../../../../harness/reco
 const HEADER = '{"type":"header","schema":1,"scenario":"s","seed":1}\n';
 
 const LINES: readonly HistoryLine[] = [
-  { type: "header", schema: 1, scenario: "level2/kill-active", seed: 7 },
+  { type: "header", schema: 2, scenario: "level2/kill-active", seed: 7 },
   { type: "phase", at: 0, phase: "warm-up" },
   { type: "invoke", at: 5, process: 1, op: 1, f: "write", key: "k", value: "ü", role: "probe" },
   { type: "ok", at: 9, process: 1, op: 1, value: null },
@@ -110,7 +110,8 @@ await t.test("a bad line is refused by file and number, with a hint", (t) => {
     ["", /:1: expected a header line/],
     [`${invoke}\n`, /:1: the first line must be the header/],
     [`${HEADER}${HEADER}`, /:2: a second header/],
-    [HEADER.replace('"schema":1', '"schema":2'), /:1: "schema" is 2, this reader knows 1/],
+    [HEADER.replace('"schema":1', '"schema":"1"'), /:1: "schema" must be a number/],
+    [`${HEADER}\n{"type":"ok","at":1,"process":0,"op":0,"details":3}\n`, /:3: "details" must be/],
     [`${HEADER}{"type":"la\n${invoke}\n`, /:2: .*JSON/],
     [`${HEADER}[]\n`, /:2: expected an object/],
     [`${HEADER}${invoke.replace('"at":1', '"at":-1')}\n`, /:2: "at" must be an integer/],

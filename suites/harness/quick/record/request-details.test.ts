@@ -12,7 +12,7 @@ const details = {
   shown: { read: 1, "read-card": 0 },
 } as const;
 const LINES: readonly HistoryLine[] = [
-  { type: "header", schema: 1, scenario: "mine", seed: 1 },
+  { type: "header", schema: 2, scenario: "mine", seed: 1 },
   { ...write, at: 1, process: 1, op: 1, isRetry: true },
   { type: "info", at: 2, process: 1, op: 1, error: "TIMEOUT", details: { isCut: true } },
   { ...read, at: 3, process: 2, op: 2 },

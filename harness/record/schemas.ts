@@ -1,0 +1,23 @@
+/** The versions of the stored formats. `upgrade/` brings each lower version up to these. */
+import { HarnessError } from "../support/errors.ts";
+
+export const HISTORY_SCHEMA = 2;
+
+/**
+ * @param place the file, and the line if it has lines
+ * @returns the version that a file states
+ * @throws HarnessError BAD_RECORD if it is none, or is above `current`
+ */
+export function knownSchema(stated: unknown, current: number, place: string): number {
+  if (typeof stated !== "number" || !Number.isSafeInteger(stated) || stated < 1) {
+    const found = JSON.stringify(stated) ?? "missing";
+    throw new HarnessError("BAD_RECORD", `${place}: "schema" is ${found}, expected ${current}`, {
+      hint: "Compare the file with docs/reference/record.md.",
+    });
+  }
+  if (stated <= current) return stated;
+  const why = `"schema" is ${stated}, so a newer release of Faultline wrote it`;
+  throw new HarnessError("BAD_RECORD", `${place}: ${why}`, {
+    hint: `Upgrade Faultline. This release reads such files up to schema ${current}.`,
+  });
+}
