@@ -40,6 +40,13 @@ await t.test("so is the moment between a reply and the flush that it promises", 
   t.same(crashes, ["nothing", "user", "profile"]);
 });
 
+await t.test("a write that takes another course has its new points hit", async (t) => {
+  const longer = await aimAt({ write: HASH, laterWrite: ["audit-", ...HASH] }, 8);
+  t.same(longer.crashes, ["user", "audit-", "user", "profile"]);
+  const shorter = await aimAt({ write: HASH, laterWrite: [400, "both", "reply"] }, 4);
+  t.match(eventsNamed(shorter.events, "aimed"), [{ isAlone: true }, { isAlone: true, flushes: 1 }]);
+});
+
 await t.test("idle flushes do not use up the aims", async (t) => {
   for (const idleMs of [23, 53, 1_010, 2_900]) {
     const hash = await aimAt({ write: HASH, idleMs }, 10);

@@ -17,6 +17,8 @@ export type WriteStep = number | "reply" | "fail" | (string & {});
 
 export interface ModelGuest {
   readonly write: readonly WriteStep[];
+  /** Replaces `write` after the first crash. */
+  readonly laterWrite?: readonly WriteStep[];
   /** The period of a timer's commits. */
   readonly idleMs?: number;
   readonly seed?: number;
@@ -81,6 +83,7 @@ export async function aimAt(guest: ModelGuest, failovers: number) {
     crashes.push(isHeld ? state.durable : "random");
     if (isHeld) aimer.finish(clock.now());
     await injections.until(clock.now() + 3_000_000);
+    state.steps = guest.laterWrite ?? guest.write;
   }
   const isLeftRunning = !lone.isPaused && !crowd.isOn && state.inFlight === 0;
   return { crashes, events, isLeftRunning, aimedAt, texts: state.texts };
@@ -96,7 +99,13 @@ function repeat(clock: ReturnType<typeof virtualClock>, periodUs: number, act: (
 function startGuest(guest: ModelGuest) {
   const clock = virtualClock();
   const events: RunEvent[] = [];
-  const state = { durable: "nothing", written: "nothing", inFlight: 0, texts: [] as string[] };
+  const state = {
+    durable: "nothing",
+    written: "nothing",
+    inFlight: 0,
+    texts: [] as string[],
+    steps: guest.write,
+  };
   const report = (what: string, fields: object): void =>
     void events.push(asRunEvent({ at: clock.now(), source: "host a", what, ...fields }));
   const disk = {
@@ -117,7 +126,7 @@ function startGuest(guest: ModelGuest) {
     tap.write(BLOCK_SIZE * (state.texts.push(text) - 1), Buffer.from(text), () => tap.flush(done));
   const write = (id: string, ended: (ending: { kind: "ok" | "info" }) => void, index = 0): void => {
     const next = (): void => write(id, ended, index + 1);
-    const step = guest.write[index];
+    const step = state.steps[index];
     if (index === 0) {
       state.inFlight += 1;
       state.written = "nothing";

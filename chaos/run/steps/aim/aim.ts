@@ -50,8 +50,8 @@ interface Attempt {
 
 export class Aimer {
   readonly #run: SeriesRun;
-  /** The indexes of the points that were hit. */
-  readonly #hit = new Set<number>();
+  /** The keys of the points that were hit. */
+  readonly #hit = new Set<string>();
   #rehearsal: Rehearsal | null = null;
   #idleGapUs: Micros | null = null;
   #crowdAims = 0;
@@ -106,14 +106,22 @@ export class Aimer {
       return;
     }
     const { point } = attempt;
-    if (point !== undefined) this.#hit.add(this.#rehearsal?.points.indexOf(point) ?? -1);
+    if (point !== undefined) this.#hit.add(this.#keyOf(point));
     const blocksOf = { last: held.blocks, marked: held.markedBlocks, unknown: [] };
     const blocks = blocksOf[point?.ownFlush ?? "last"];
     rig.report("aimed", { atInjectUs: faultAt, ...attempt.aim, blocks, wallMs: held.wallMs });
   }
 
   #openPoints(): readonly CrashPoint[] {
-    return this.#rehearsal?.points.filter((_, index) => !this.#hit.has(index)) ?? [];
+    return this.#rehearsal?.points.filter((point) => !this.#hit.has(this.#keyOf(point))) ?? [];
+  }
+
+  /**
+   * Identifies a point across rehearsals. In a write with more or fewer flushes, the same hold may
+   * follow another commit.
+   */
+  #keyOf({ hold, flush, followsReply }: CrashPoint): string {
+    return JSON.stringify([hold, flush, followsReply, flushesOf(this.#rehearsal?.points ?? [])]);
   }
 
   #isEachPointHit(): boolean {
