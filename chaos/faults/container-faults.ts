@@ -78,6 +78,7 @@ export const replaceHost = defineFault({
       prelude: { part: "length", pauseMs: RECONNECT_MS },
     },
   ],
+  takesOut: "ends",
   targets: A_HOST,
   impairs: itsTarget,
   disrupts: "stops",

@@ -7,7 +7,7 @@
 import * as v from "valibot";
 import type { FaultPeriod } from "../../harness/check/causes/incidents.ts";
 import type { Disruption } from "../../harness/check/shared/events.ts";
-import type { FaultWords } from "../../harness/record/fault-index.ts";
+import type { FaultWords, Takeout } from "../../harness/record/fault-index.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk, SiteName } from "../../harness/rig/rig.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
@@ -50,6 +50,11 @@ export interface Fault<
   strands?(spec: SpecOf<Fields>, places: Places): SiteName | null;
   /** Its class among the likely causes of lost writes and stale reads. Default `other`. */
   cause?(spec: SpecOf<Fields>): FaultPeriod["effect"];
+  /**
+   * Set if it takes its target out of service at once. Such a fault can be aimed at a flush, and
+   * decides a lost write's age.
+   */
+  readonly takesOut?: Takeout;
   /** Its columns in the table of a compose file. */
   readonly columns?: readonly Column[];
   readonly fields: Fields;

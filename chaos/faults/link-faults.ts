@@ -163,6 +163,7 @@ export const isolateHost = defineFault({
   },
   flags: { cut: CUT_FLAG },
   words: { phrase: "is cut off from the others", noun: "isolation" },
+  takesOut: "silences",
   targets: ANY_HOST,
   impairs: ({ on }, places) => itsLinks(allButLan(on, places), places),
   disrupts: "stops",

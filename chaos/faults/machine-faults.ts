@@ -27,6 +27,7 @@ export const crashGuest = defineFault({
   fields: {
     on: v.optional(targetSchema, "active"),
   },
+  takesOut: "ends",
   targets: A_HOST,
   impairs: itsTarget,
   vm: "one",

@@ -58,6 +58,7 @@ export const isolateSite = defineFault({
   fields: isolateHost.fields,
   flags: { cut: CUT_FLAG },
   words: { phrase: "is cut off, with its whole site" },
+  takesOut: "silences",
   targets: A_SITE,
   impairs: linksLeaving,
   strands({ on }, places) {
@@ -82,6 +83,7 @@ export const cutSitePower = defineFault({
   fields: { on: targetSchema },
   words: { phrase: "loses power, with its whole site" },
   cause: () => "power",
+  takesOut: "ends",
   targets: A_SITE,
   impairs: (spec, places) => [spec.on, ...linksLeaving(spec, places)],
   isPowerLoss: true,

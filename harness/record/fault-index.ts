@@ -10,6 +10,12 @@ export interface FaultWords {
   readonly noun?: string;
 }
 
+/**
+ * `ends`: the target's program ends, and loses its memory. `silences`: it is frozen or cut off, and
+ * loses nothing unless a failover follows.
+ */
+export type Takeout = "ends" | "silences";
+
 type ColumnTraits = Readonly<Record<"isQuick" | "usesDisks", boolean>>;
 
 // Generated from here on.
@@ -30,6 +36,21 @@ export const FAULT_WORDS: ReadonlyMap<string, FaultWords> = new Map([
   ["isolate-site",{"phrase":"is cut off, with its whole site"}],
   ["cut-site-power",{"phrase":"loses power, with its whole site"}],
   ["break-disk",{"phrase":"gets a faulty disk","noun":"full disk"}],
+]);
+
+// biome-ignore format: generated
+export const FAULT_TAKEOUTS: ReadonlyMap<string, Takeout> = new Map([
+  ["kill-host","ends"],
+  ["restart-host","ends"],
+  ["crash-host","ends"],
+  ["stop-host","ends"],
+  ["replace-host","ends"],
+  ["pause-host","silences"],
+  ["cut-power","ends"],
+  ["isolate-host","silences"],
+  ["isolate-site","silences"],
+  ["cut-site-power","ends"],
+  ["crash-guest","ends"],
 ]);
 
 // biome-ignore format: generated

@@ -1,5 +1,7 @@
 /** Finds the fault that hit a write, and how long before it the write was acknowledged. */
+import { FAULT_TAKEOUTS } from "../../record/fault-index.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
+import { isAnnouncement } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { partitionPoint } from "../shared/stats.ts";
 import { type FaultSpan, faultSpansOf } from "./interrupted.ts";
@@ -24,8 +26,10 @@ export function failureTimesOf(operations: readonly Operation[]): readonly Micro
 }
 
 /**
- * Its result gives the first fault after a write was sent. A kind of fault that no client ever
- * noticed, such as a slow link, has restarted nothing. It counts only if no other kind follows.
+ * Its result gives the first fault after a write was sent that can have lost it. A fault that ends
+ * a server can, even if no client notices, as with a worker. Any other, such as a cut or a user's
+ * own, loses writes by a failover, so clients must have noticed its kind. The rest count only if
+ * none of those follows.
  */
 export function hitFinder(
   events: readonly RunEvent[],
@@ -46,10 +50,15 @@ export function hitFinder(
   const kinds = new Set(
     hits.flatMap((it) => (it.noticedAt === undefined ? [] : it.span.fault.fault)),
   );
-  const noticed = hits.filter(({ span }) => kinds.has(span.fault.fault));
+  // A host of a VM may be its standby. If the VM itself ends, its clients notice.
+  const hasVm = events.some(isAnnouncement);
+  const endsServer = (kind: string): boolean => !hasVm && FAULT_TAKEOUTS.get(kind) === "ends";
+  const losing = hits.filter(
+    ({ span: { fault } }) => endsServer(fault.fault) || kinds.has(fault.fault),
+  );
   const firstAfter = (some: readonly Hit[], sentAt: Micros): Hit | undefined =>
     some[partitionPoint(some, ({ span }) => span.to < sentAt)];
-  return (sentAt) => firstAfter(noticed, sentAt) ?? firstAfter(hits, sentAt);
+  return (sentAt) => firstAfter(losing, sentAt) ?? firstAfter(hits, sentAt);
 }
 
 /** Undefined without a hit. 0 for a write that ended after its fault began. */

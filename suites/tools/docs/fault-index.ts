@@ -7,6 +7,7 @@ const MARK = "// Generated from here on.";
 
 export function faultIndex(): string {
   const wording = FAULTS.flatMap(({ name, words }) => (words === undefined ? [] : [[name, words]]));
+  const takeouts = FAULTS.flatMap(({ name, takesOut }) => (takesOut ? [[name, takesOut]] : []));
   const columns = columnsOf().map(({ name, isQuick = false, usesDisks = false }) => [
     name,
     { isQuick, usesDisks },
@@ -15,6 +16,7 @@ export function faultIndex(): string {
   return [
     `${before.split(MARK)[0]}${MARK}\n`,
     mapOf("FAULT_WORDS", "FaultWords", wording),
+    mapOf("FAULT_TAKEOUTS", "Takeout", takeouts),
     mapOf("COLUMN_TRAITS", "ColumnTraits", columns),
   ].join("\n");
 }

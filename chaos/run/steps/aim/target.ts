@@ -1,24 +1,14 @@
 /** Decides whether a fault can be aimed: it must take the guest from the host that holds a flush. */
 import type { Rig } from "../../../../harness/rig/rig.ts";
 import { vmsInTopology } from "../../../../harness/vm/vm-view.ts";
-import type { BuiltInFault } from "../../../faults/registry.ts";
+import { faultOf } from "../../../faults/registry.ts";
 import { namesIn } from "../../../faults/target.ts";
 import { isFaultStep, type PlanStep } from "../../../plan/steps.ts";
 
-const ENDS_GUEST: readonly BuiltInFault["name"][] = [
-  "kill-host",
-  "restart-host",
-  "cut-power",
-  "cut-site-power",
-  "pause-host",
-  "isolate-host",
-  "isolate-site",
-  "crash-guest",
-];
-
 /** The active host. Null if the step is to come at a random instant. */
 export function hostToAimAt(step: PlanStep, rig: Rig): string | null {
-  if (!isFaultStep(step) || step.isAimed !== true || !ENDS_GUEST.includes(step.fault)) return null;
+  if (!isFaultStep(step) || step.isAimed !== true) return null;
+  if (faultOf(step.fault)?.takesOut === undefined) return null;
   if (rig.watchFlushes === undefined || vmsInTopology(rig.topology).length > 1) return null;
   const active = rig.hosts().find(({ runs }) => runs)?.host;
   if (active === undefined || !rig.isRedundant()) return null;
