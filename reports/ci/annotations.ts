@@ -1,11 +1,31 @@
 /** GitHub's workflow commands, which mark the line of a request file that a failure is about. */
 import { basename, isAbsolute, relative, sep } from "node:path";
-import { storyLines } from "../model/stories.ts";
+import type { Story } from "../../harness/record/story.ts";
+import { adviceLines, findingLines, type StoryLine } from "../model/stories.ts";
 import { plainText } from "../support/escape.ts";
 import type { RunSummary } from "./summary.ts";
 
 /** GitHub shows this many errors of one step. */
 const ANNOTATIONS_MAX = 10;
+/** GitHub's runner cuts a message after this many characters. */
+const MESSAGE_LENGTH_MAX = 4_096;
+
+/** Shortens the longest lines until the text fits. Lines that still do not fit are dropped. */
+function fitted(lines: readonly StoryLine[], room: number): string {
+  const texts = lines.map(({ text }) => plainText(text));
+  let width = room;
+  const lengthOf = (): number =>
+    texts.reduce((sum, { length }) => sum + Math.min(length, width) + 1, -1);
+  while (width > 1 && lengthOf() > room) width -= 1;
+  const cut = texts.map((text) => (text.length > width ? `${text.slice(0, width - 1)}…` : text));
+  return cut.join("\n").slice(0, room);
+}
+
+/** The advice comes last, so the exchanges must leave room for it. */
+function messageFor(story: Story): string {
+  const advice = fitted(adviceLines(story), MESSAGE_LENGTH_MAX / 2);
+  return `${fitted(findingLines(story), MESSAGE_LENGTH_MAX - advice.length - 1)}\n${advice}`;
+}
 
 function encoded(text: string, reserved: RegExp): string {
   return text.replace(reserved, (character) => encodeURIComponent(character));
@@ -28,9 +48,8 @@ export function renderAnnotations({ runs, command }: RunSummary, workspace: stri
       const place = Object.entries(fields)
         .map(([key, value]) => `${key}=${encoded(plainText(value), /[%:,]/g)}`)
         .join(",");
-      const message = storyLines(story).map(({ text }) => plainText(text));
       if (!lines.has(place))
-        lines.set(place, `::error ${place}::${encoded(message.join("\n"), /[%\n]/g)}\n`);
+        lines.set(place, `::error ${place}::${encoded(messageFor(story), /[%\n]/g)}\n`);
     }
   }
   return [...lines.values()].slice(0, ANNOTATIONS_MAX).join("");

@@ -22,7 +22,15 @@ export function allowText({ allow }: Story): string | undefined {
   return allow && `If you accept that, put this line above ${LIST.format(allow.above)}:`;
 }
 
+const optional = (kind: StoryLine["kind"], text?: string | false): StoryLine[] =>
+  text ? [{ kind, text }] : [];
+
 export function storyLines(story: Story): readonly StoryLine[] {
+  return [...findingLines(story), ...adviceLines(story)];
+}
+
+/** What happened. */
+export function findingLines(story: Story): readonly StoryLine[] {
   const exchange = (
     { at, name, request, reply }: QuotedExchange,
     finding?: string,
@@ -31,8 +39,6 @@ export function storyLines(story: Story): readonly StoryLine[] {
     ...(request === "" ? [] : [{ kind: "quote", text: `> ${request}` } as const]),
     { kind: "quote", text: `< ${reply}` },
   ];
-  const optional = (kind: StoryLine["kind"], text?: string | false): StoryLine[] =>
-    text ? [{ kind, text }] : [];
   return [
     { kind: "title", text: titleOf(story) },
     ...story.sent.flatMap((sent, index) =>
@@ -46,6 +52,12 @@ export function storyLines(story: Story): readonly StoryLine[] {
       ...exchange(read, read.finding),
       ...optional("quote", !read.isWhole && read.usualReply && `usually: ${read.usualReply}`),
     ]),
+  ];
+}
+
+/** The remedy, and the `@allow` line. */
+export function adviceLines(story: Story): readonly StoryLine[] {
+  return [
     { kind: "prose", text: story.remedy },
     ...optional("prose", allowText(story)),
     ...optional("quote", story.allow?.line),
