@@ -259,6 +259,8 @@ interface HostEvents {
     isOfServer: boolean;
     advice: string;
     blocks: readonly number[];
+    /** In a layer, the file that was written most often. */
+    file?: string;
   };
   state: { derived: string; level?: number; why?: string };
   resync: {

@@ -13,6 +13,8 @@ export interface GuestEvents {
   };
   /** The services around a protected one, and their site. That is null if they were not started. */
   application: { services: readonly string[]; site: "a" | "b" | null };
+  /** At the start of the load: the service of a compose file that gets the writes, unless it is in the guest. */
+  "write-receiver": { service: string };
   /** At each boot of a checkpointed VM. Null: it must use KVM, and cannot. */
   "guest-accelerator": { accelerator: "kvm" | "tcg" | null; proofFailure?: string };
   /** A standby was to use KVM, and cannot. It will not take over a VM that runs with KVM. */

@@ -40,8 +40,11 @@ export interface BootPlan {
   }[];
 }
 
-/** What a crash took from a file: bytes at its end, its entry in its folder, or the rename to it. */
-export type Damage = "data" | "name" | "rename";
+/**
+ * What a crash took from a file: bytes at its end, its entry in its folder, or the rename to it.
+ * `deletion` is only recorded for a rollback journal of SQLite.
+ */
+export type Damage = "data" | "name" | "rename" | "deletion";
 
 export interface FileDamage {
   /** Within its volume. */

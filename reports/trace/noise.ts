@@ -25,6 +25,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-volume",
   "members-awaited",
   "written-back",
+  "write-receiver",
   "files-damaged",
   "files-lost",
   "checkpoints",

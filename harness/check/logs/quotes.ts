@@ -69,6 +69,26 @@ export function crashesIn(events: readonly RunEvent[]): readonly Crash[] {
   });
 }
 
+/**
+ * The last distinct errors of each log from `start.from` until then, without those that the load
+ * also caused before the first fault.
+ */
+export function errorsBetween(
+  events: readonly RunEvent[],
+  { loadAt, from }: Start,
+  until: Micros,
+): readonly Quote[] {
+  const firstFaultAt = faultsOf(events)[0]?.at ?? from;
+  const all = eventsNamed(events, "log").map(
+    ({ at, process = "", line = "" }): LogLine => ({ at, process, text: line }),
+  );
+  return [...new Set(all.map(({ process }) => process))].flatMap((name) => {
+    const own = all.filter(({ process }) => process === name);
+    const errors = newErrorsIn(own, { loadAt, from: firstFaultAt });
+    return lastDistinct(errors.filter(({ at }) => at >= from && at < until));
+  });
+}
+
 /** A log's last line, and its commonest error. Null for an empty log. */
 export function digestOfLog(log: string): Omit<FieldsOf<"guest-log">, "host"> | null {
   const lines = log.split("\n").filter((line) => line.trim() !== "");

@@ -6,7 +6,7 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Damage, FileDamage } from "../../record/members.ts";
-import type { RunEvent } from "../../record/types.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
 import { counted } from "../shared/wording.ts";
@@ -22,6 +22,8 @@ export interface DamagedFile extends FileDamage {
 export interface FilesFinding {
   /** Once for each crash that damaged it. */
   readonly files: readonly DamagedFile[];
+  /** All that the crashes damaged in the same places, with the files of unacknowledged writes. */
+  readonly neighbours: readonly FileDamage[];
   /** The known stores whose volume had no flush while lost writes were acknowledged. */
   readonly stores: readonly UnflushedStore[];
   /** Both in sentences. */
@@ -33,7 +35,13 @@ const MISSING: Readonly<Record<Damage, string>> = {
   data: "the data of",
   name: "the name of",
   rename: "the rename to",
+  deletion: "the deletion of",
 };
+
+const JOURNAL_ADVICE =
+  "SQLite commits by deleting that journal, and undoes the commit if it is back. Set PRAGMA synchronous=EXTRA, or journal_mode=WAL with synchronous=FULL";
+/** Linux takes a file's time from its last timer tick, which may be this long ago. */
+const TICK_US = 10_000;
 
 const isLost = ({ outcome }: AcknowledgedWrite): boolean => outcome.kind === "lost";
 const isSqliteLog = ({ path }: FileDamage): boolean => path.endsWith("-wal");
@@ -52,10 +60,11 @@ function unsyncedFilesIn(
     const lastSentAt = acked.reduce((last, it) => Math.max(last, it.operation.invokedAt), 0);
     const lostAt = acked.filter(isLost).map(({ ackedAt }) => ackedAt);
     lostAt.sort((left, right) => left - right);
-    // The next sync of any file also commits a rename, so no later write could show that one.
+    // The next sync of any file also commits a rename or a deletion, so no later write could show it.
     const shown = files.filter(
       ({ damage, changedAtUs }) =>
-        changedAtUs < lastSentAt || (damage === "rename" && changedAtUs < (lostAt[0] ?? 0)),
+        changedAtUs < lastSentAt ||
+        ((damage === "rename" || damage === "deletion") && changedAtUs < (lostAt[0] ?? 0)),
     );
     const lastAckedAt = acked.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
     return files.flatMap((file) => {
@@ -87,12 +96,29 @@ export function filesFindingOf(
   if (files.length + stores.length === 0) return undefined;
   const evidence = [...describeFiles(files), ...stores.map(describeStore)];
   const advice = distinct([...adviceFor(files), ...stores.map((store) => store.advice)]);
+  const neighbours = eventsNamed(events, "files-damaged")
+    .filter(({ volume, isLayer = false }) =>
+      files.some((file) => file.volume === volume && file.isLayer === isLayer),
+    )
+    .flatMap((event) => event.files ?? []);
   return {
     files,
+    neighbours,
     stores,
     evidence: escapeControls(`${evidence.join(". ")}.`),
     advice: `${advice.join(". ")}.`,
   };
+}
+
+/** Whether a write, acknowledged or not, has left a file unsynced where others were lost that way. */
+export function hasDamagedFile(
+  { neighbours }: FilesFinding,
+  { id, from, to }: { readonly id: string; readonly from: Micros; readonly to: Micros },
+): boolean {
+  return neighbours.some(
+    ({ path, changedAtUs }) =>
+      path.includes(id) || (changedAtUs >= from - TICK_US && changedAtUs <= to),
+  );
 }
 
 function placeOf({ volume, members, isLayer }: DamagedFile): string {
@@ -124,12 +150,13 @@ function describeStore({ volume, members, count }: UnflushedStore): string {
 }
 
 function adviceFor(files: readonly DamagedFile[]): readonly string[] {
-  const plain = files.filter((file) => !isSqliteLog(file));
+  const plain = files.filter((file) => !isSqliteLog(file) && file.damage !== "deletion");
   const ofFiles = plain.every(({ damage }) => damage === "rename")
     ? "Before the reply, fsync the folder after the rename, and the file before it"
     : "Before the reply, fsync each file and its folder";
   return [
     ...(files.some(isSqliteLog) ? [SQLITE_ADVICE] : []),
+    ...(files.some(({ damage }) => damage === "deletion") ? [JOURNAL_ADVICE] : []),
     ...(plain.length > 0 ? [ofFiles] : []),
   ];
 }

@@ -17,6 +17,21 @@ export interface UnflushedStore {
 
 export const SQLITE_ADVICE = "SQLite needs PRAGMA synchronous=FULL";
 
+/** For each write whose time the record covers, the blocks that reached the mirror around it. */
+export function blocksDuring(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+): readonly (readonly number[])[] {
+  const periods = eventsNamed(events, "guest-io");
+  // A host that crashes does not report its last period.
+  return writes.flatMap(({ operation: { invokedAt }, ackedAt }) => {
+    const during = periods.filter(({ at, spanUs = 0 }) => at - spanUs < ackedAt && invokedAt < at);
+    const isListed = during.every(({ bytes, blocks }) => bytes === 0 || blocks !== undefined);
+    const isWhole = during.some(({ at }) => at >= ackedAt);
+    return isListed && isWhole ? [during.flatMap(({ blocks = [] }) => blocks)] : [];
+  });
+}
+
 /**
  * Other volumes are left out: a write may not use them, and the blocks of a file that was replaced
  * have no owner when the run ends.
@@ -25,14 +40,7 @@ export function unflushedStores(
   events: readonly RunEvent[],
   lost: readonly AcknowledgedWrite[],
 ): readonly UnflushedStore[] {
-  const periods = eventsNamed(events, "guest-io");
-  // A host that crashes does not report its last period.
-  const observed = lost.flatMap(({ operation: { invokedAt }, ackedAt }) => {
-    const during = periods.filter(({ at, spanUs = 0 }) => at - spanUs < ackedAt && invokedAt < at);
-    const isListed = during.every(({ bytes, blocks }) => bytes === 0 || blocks !== undefined);
-    const isWhole = during.some(({ at }) => at >= ackedAt);
-    return isListed && isWhole ? [during.flatMap(({ blocks = [] }) => blocks)] : [];
-  });
+  const observed = blocksDuring(events, lost);
   const withSqlite = eventsNamed(events, "files-damaged").filter((it) => it.hasSqliteLog === true);
   return eventsNamed(events, "guest-volume").flatMap((event) => {
     // Records up to 0.11.0 do not say whose volume it is, and have no better evidence.

@@ -2,9 +2,11 @@
 import { execa } from "execa";
 import { eventsNamed, type FieldsOf } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
+import { hideSecrets } from "../../support/secrets.ts";
+import { commonestFirst } from "../shared/stats.ts";
 import type { FsckOptions } from "./e2fsck.ts";
 
-export interface GuestVolume extends Omit<FieldsOf<"guest-volume">, "blocks"> {
+export interface GuestVolume extends Omit<FieldsOf<"guest-volume">, "blocks" | "file"> {
   /** In the mirrored file system. */
   readonly path: string;
 }
@@ -44,15 +46,17 @@ export async function blocksOfVolumes(
   const written = eventsNamed(events, "guest-io").flatMap(({ blocks = [] }) => blocks);
   const inodes = await lookUp(image, "icheck", written);
   const paths = await lookUp(image, "ncheck", [...inodes.values()].map(Number));
+  const pathOf = (block: number): string => `${paths.get(Number(inodes.get(block)))}`;
   const found: FieldsOf<"guest-volume">[] = [];
   for (const { path, ...volume } of volumes) {
-    const isInside = (block: number): boolean =>
-      `${paths.get(Number(inodes.get(block)))}/`.startsWith(`${path}/`);
+    const isInside = (block: number): boolean => `${pathOf(block)}/`.startsWith(`${path}/`);
     // Each folder lists itself and its parent.
     const isUsed =
       volume.isOfServer ||
       ((await ask(image, [`ls -p "${path}"`])).match(/^\/[1-9]/gm) ?? []).length > 2;
-    if (isUsed) found.push({ ...volume, blocks: [...inodes.keys()].filter(isInside) });
+    const [busiest] = volume.isLayer ? commonestFirst(written.filter(isInside).map(pathOf)) : [];
+    const file = busiest && { file: hideSecrets(busiest[0].slice(path.length)) };
+    if (isUsed) found.push({ ...volume, ...file, blocks: [...inodes.keys()].filter(isInside) });
   }
   return found;
 }

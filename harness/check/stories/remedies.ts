@@ -3,29 +3,32 @@ import type { ReadDescription } from "../../record/request-details.ts";
 import type { Story } from "../../record/story.ts";
 import type { Case } from "../durability/cases.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
-import type { DamagedFile, FilesFinding } from "../native/lost-files.ts";
+import { type FilesFinding, hasDamagedFile } from "../native/lost-files.ts";
 import { allowLineFor, isWhollyAbsent } from "../requests/allowances.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { isMiss, isThere } from "../requests/readings.ts";
 import { meets } from "../requests/showing.ts";
+import { type SurvivorFinding, survivorRemedyOf } from "./survivors.ts";
 
 export const INVARIANT_REMEDY =
   "Change all the values that the invariant relates in one transaction, or repair them when the application starts.";
 
 /** A half-done write has many causes, so it needs a damaged file of its own. */
 function isExplainedBy(
-  { files }: FilesFinding,
+  files: FilesFinding,
   { check, write }: Pick<Case, "check" | "write">,
 ): boolean {
   const { attempts, id } = write;
   const [from, to] = [attempts[0]?.invokedAt ?? 0, Math.max(...attempts.map(endedAtOf))];
-  const isOwn = ({ path, changedAtUs }: DamagedFile): boolean =>
-    path.includes(id) || (changedAtUs >= from && changedAtUs <= to);
-  return check === "durability" || files.some(isOwn);
+  return check === "durability" || hasDamagedFile(files, { id, from, to });
 }
 
 /** Only `files` is evidence of a missing sync, so no other remedy advises one. */
-export function remedyFor({ check, write }: Case, files: FilesFinding | undefined): string {
+export function remedyFor(
+  { check, write }: Case,
+  files: FilesFinding | undefined,
+  survivor?: SurvivorFinding,
+): string {
   const { readings } = write;
   if (check === "duplicates")
     return write.isRetried
@@ -42,11 +45,13 @@ export function remedyFor({ check, write }: Case, files: FilesFinding | undefine
     return breaksRule
       ? "Finish or undo interrupted writes when the application starts. If this state means that it was undone, let the @expect accept it."
       : "Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start.";
+  if (survivor?.errors !== undefined) return survivorRemedyOf(survivor);
   if (breaksRule || readings.some(isThere))
     return "The write is stored, but its follow-up work is not. Commit that work, or a job for it, with the write, and take up unfinished jobs at the start.";
   if (readings.some(({ showing }) => showing === "part"))
     return "Commit all parts of the write in one transaction, before the reply.";
-  return "Reply only after the write is committed. A buffer or a queue in memory does not survive a crash.";
+  if (survivor !== undefined) return survivorRemedyOf(survivor);
+  return "Reply only after the write is committed. The run does not show where it was lost, so look for a buffer or a queue in memory.";
 }
 
 /** Undefined if no line would settle the check. */

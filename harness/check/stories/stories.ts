@@ -19,6 +19,7 @@ import type { Operation } from "../shared/operations.ts";
 import { counted, grouped } from "../shared/wording.ts";
 import { logAround } from "./fault-logs.ts";
 import { allowFor, INVARIANT_REMEDY, remedyFor } from "./remedies.ts";
+import { survivorFindingOf } from "./survivors.ts";
 
 /** The page lists this many of the other writes. The history has them all. */
 const OTHERS_MAX = 20;
@@ -54,7 +55,7 @@ export function storiesOf(
       sent,
       timing: timingOf(example) + aimSentenceOf(example, events),
       reads: write.readings.map((reading) => readOf(reading, asked)),
-      remedy: remedyFor(example, files),
+      remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
       ...(allow && { allow }),
       otherCount: others.length,
       others: others.slice(0, OTHERS_MAX).map((it) => ({

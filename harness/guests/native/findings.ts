@@ -20,6 +20,7 @@ import { guestStarts } from "../../check/native/guest-starts.ts";
 import { describeLostFiles, filesFindingOf } from "../../check/native/lost-files.ts";
 import { checkMembers } from "../../check/native/members.ts";
 import { checkMirror } from "../../check/native/mirror.ts";
+import { describeFlushesOutsideVolumes } from "../../check/native/outside-volumes.ts";
 import { describeUnreachedGuest } from "../../check/native/unreached-guest.ts";
 import { baselineOf } from "../../check/recovery/site-probes.ts";
 import { resetsIn } from "../../check/shared/events.ts";
@@ -67,6 +68,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...boot.warnings,
       ...(files === undefined ? mirror.warnings : [`${files.evidence} ${files.advice}`]),
       ...describeLostFiles(events, promised, files),
+      ...describeFlushesOutsideVolumes(events, writes),
       ...describeDataOutside(events),
       ...describeVm(events),
       ...(isEmulated ? [EMULATED] : []),

@@ -11,8 +11,8 @@ import type { GuestCache } from "../../rig/system.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 
 const REPLY_WITHIN_US = 10_000_000;
-/** For each volume and crash. */
-const FILES_MAX = 1_000;
+/** For each volume and crash, the record has this many of the oldest changes, and of the newest. */
+const FILES_PER_END = 500;
 
 type Replies = Readonly<Record<"sightings" | "atBoot" | "now", string>>;
 
@@ -37,11 +37,12 @@ export function damageByVolume(
       ({ path }) => path.endsWith("-wal") && volumeOf(path) === volume,
     );
     if (own.length === 0 && !hasSqliteLog) return [];
-    const files = own.slice(0, FILES_MAX).map(({ path, damage, changedAt }) => ({
+    const kept = own.toSpliced(FILES_PER_END, own.length - 2 * FILES_PER_END);
+    const files = kept.map(({ path, damage, changedAt }) => ({
       path: hideSecrets(path.slice(folderOf(volume).length + (isLayer ? 0 : 1))),
       damage,
       changedAtUs: Math.round(changedAt - startedAt),
-      isGone: (now.get(path)?.size ?? 0) === 0,
+      isGone: damage !== "deletion" && (now.get(path)?.size ?? 0) === 0,
     }));
     return { volume: name, members, ...(isLayer && { isLayer }), hasSqliteLog, files };
   });

@@ -1,6 +1,6 @@
 /** Compares the files as a guest last saw them before a crash with the disk after it. */
 import type { Damage } from "../../../record/members.ts";
-import type { FileState, Sighting } from "./watcher.ts";
+import { type FileState, isJournal, type Sighting } from "./watcher.ts";
 
 export type Listing = ReadonlyMap<string, FileState>;
 
@@ -54,10 +54,26 @@ function lastVersionsOf(sightings: readonly Sighting[]): ReadonlyMap<string, Ver
   return versions;
 }
 
+/**
+ * The rollback journals of SQLite that are back, although they were deleted or replaced. A journal
+ * that changed after its last deletion belongs to a transaction that the crash interrupted.
+ */
+function undoneDeletions(sightings: readonly Sighting[], disk: Listing): readonly UndoneChange[] {
+  return [...disk].flatMap(([path, { identity, size, changedAt }]): UndoneChange | [] => {
+    if (!isJournal(path) || size === 0) return [];
+    const endsIt = ({ path: seen, state, goneAt = 0 }: Sighting): boolean =>
+      seen === path && state?.identity !== identity && (state?.changedAt ?? goneAt) > changedAt;
+    return sightings.some(endsIt) ? { path, damage: "deletion", changedAt } : [];
+  });
+}
+
 /** The oldest first. */
 export function undoneChanges(sightings: readonly Sighting[], disk: Listing): UndoneChange[] {
   const survivors = new Set([...disk.values()].map(({ identity }) => identity));
+  const deletions = undoneDeletions(sightings, disk);
   const changes = [...lastVersionsOf(sightings)].flatMap(([path, version]): UndoneChange | [] => {
+    // The next transaction's journal is missing only because the old one has its name.
+    if (deletions.some((deletion) => deletion.path === path)) return [];
     const { states, namedAt, isWritten } = version;
     const last = states.at(-1);
     const found = disk.get(path);
@@ -71,5 +87,5 @@ export function undoneChanges(sightings: readonly Sighting[], disk: Listing): Un
     const isRenamed = hasReplaced || survivors.has(last.identity);
     return { path, damage: isRenamed ? "rename" : "name", changedAt: namedAt };
   });
-  return changes.sort((left, right) => left.changedAt - right.changedAt);
+  return [...changes, ...deletions].sort((left, right) => left.changedAt - right.changedAt);
 }

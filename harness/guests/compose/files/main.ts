@@ -4,7 +4,9 @@
  */
 import { openSync, readFileSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { RUN } from "../manifest/layout.ts";
 import { EXCHANGE, EXCHANGE_FOLDER } from "./exchange.ts";
+import { mergedPathsIn } from "./overlays.ts";
 import { FileWatcher } from "./watcher.ts";
 
 /** About 30 MB. */
@@ -19,8 +21,12 @@ let count = 0;
 // A log that ends before the crash would make later deletions look like losses.
 process.on("exit", () => rmSync(pathOf(EXCHANGE.watching), { force: true }));
 
-const writtenBackAt = 1_000 * statSync(process.argv[2] ?? "").mtimeMs;
-const watcher = new FileWatcher(writtenBackAt, (sighting) => {
+const setting = {
+  since: 1_000 * statSync(process.argv[2] ?? "").mtimeMs,
+  queueLength: Number(readFileSync("/proc/sys/fs/inotify/max_queued_events", "utf8")),
+  mergedPathOf: mergedPathsIn(RUN),
+};
+const watcher = new FileWatcher(setting, (sighting) => {
   count += 1;
   if (count > SIGHTINGS_MAX) process.exit(1);
   if (!listed.has(sighting.path)) writeSync(paths, `${sighting.path}\0`);

@@ -1,7 +1,12 @@
 /** A result names the files that a crash has damaged, and advises a sync only on that evidence. */
 import t from "tap";
 import type { AcknowledgedWrite } from "../../../../harness/check/durability/read-back.ts";
-import { describeLostFiles, filesFindingOf } from "../../../../harness/check/native/lost-files.ts";
+import {
+  describeLostFiles,
+  filesFindingOf,
+  hasDamagedFile,
+} from "../../../../harness/check/native/lost-files.ts";
+import { describeFlushesOutsideVolumes } from "../../../../harness/check/native/outside-volumes.ts";
 import type { GuestVolume } from "../../../../harness/check/native/volume-blocks.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { addSecret } from "../../../../harness/support/secrets.ts";
@@ -32,7 +37,12 @@ function sightingsOf(files: Files): string {
     const [ms, path, inode, size, written] = file.split(" ");
     const changedAt = 1e6 * EPOCH_S + 1_000 * Number(ms);
     const state = inode && { identity: `${inode}:5000001`, size: Number(size), changedAt };
-    return JSON.stringify({ path: inData(path), state, isWritten: written && true });
+    return JSON.stringify({
+      path: inData(path),
+      state,
+      isWritten: written && true,
+      goneAt: inode ? undefined : changedAt,
+    });
   });
   return `${lines.join("\n")}\n{"path":"cut by the cra`;
 }
@@ -151,4 +161,51 @@ await t.test("a store's own setting is advised if its volume had no flush", asyn
   t.equal(filesFindingOf([...events, ...overwritten], unseen), undefined);
   const idle = [period(1_000, []), ...overwritten, volume("files", false, [])];
   t.match(filesFindingOf(idle, [write(780)]), { advice: /^SQLite needs/ });
+});
+
+await t.test("a journal of SQLite that is back at the boot has undone a commit", async (t) => {
+  const [back, lost] = [["110 db-journal 1 9"], [write(100)]];
+  for (const seen of [
+    ["110 db-journal 1 9 written", "115 db-journal"],
+    ["115 db-journal"],
+    ["110 db-journal 1 9 written", "115 db-journal", "130 db-journal 2 9 written"],
+  ]) {
+    const events = crash(seen, back, []);
+    t.match(filesFindingOf(events, lost), {
+      evidence: /^After the crash, the volume files of app lacked the deletion of db-journal\.$/,
+      advice:
+        /^SQLite commits by .*synchronous=EXTRA, or journal_mode=WAL with synchronous=FULL\.$/,
+    });
+    t.same(describeLostFiles(events, [write(100, "kept"), write(200, "kept")]), []);
+  }
+  const interrupted = crash(["90 db-journal", "110 db-journal 1 9 written"], back);
+  t.equal(filesFindingOf(interrupted, lost), undefined, "it was never deleted");
+  const unacknowledged = crash(["135 db-journal"], ["130 db-journal 1 9"]);
+  t.equal(filesFindingOf(unacknowledged, lost), undefined, "its commit had no reply");
+  t.equal(filesFindingOf(crash(["115 other"], ["110 other 1 9"]), lost), undefined);
+});
+
+await t.test("a write that the crash interrupted has its file among the lost ones", async (t) => {
+  const older = Array.from({ length: 1_200 }, (_, index) => `110 old${index} ${10 + index} 9`);
+  const finding = filesFindingOf(crash([...older, "300 last 2 9", "400 /log 3 9"], []), LOST);
+  const has = (ms: number) =>
+    finding && hasDamagedFile(finding, { id: "#", from: ms * 1_000, to: (ms + 20) * 1_000 });
+  t.same([has(290), has(302), has(350), has(390)], [true, true, false, false]);
+});
+
+await t.test("flushes outside every volume are named, and a log is not", async (t) => {
+  const warningsOf = (...written: number[][]) =>
+    describeFlushesOutsideVolumes(
+      [
+        ...written.map((blocks, index) =>
+          event(250 * (index + 1), "guest-io", { spanUs: 250_000, bytes: 4_096, blocks }),
+        ),
+        event(900, "guest-volume", { name: "data", blocks: [1] }),
+        event(900, "guest-volume", { name: "app", isLayer: true, file: "/app.db", blocks: [2] }),
+      ],
+      [write(100, "kept"), write(300, "kept")],
+    );
+  t.match(warningsOf([2], [2]), [/app flushed \/app\.db, which is outside every volume.* down /]);
+  t.same(warningsOf([1, 2], [1]), []);
+  t.same(warningsOf(), []);
 });
