@@ -11,11 +11,11 @@ import type { PlaceOptions } from "./cluster/place.ts";
 import { addCheckCommands, addPlanCommands, addViewCommands } from "./inspect/inspect-program.ts";
 import { addCompare, addLimits } from "./measure/measure-program.ts";
 import { addMerge, addRunCommands, addSuite, addWorker } from "./run/run-program.ts";
-import { addAliases } from "./shared/aliases.ts";
 import { watchNumbers } from "./shared/ambiguous-numbers.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { heartbeatOf } from "./shared/heartbeat.ts";
 import { groupCommands } from "./shared/help-groups.ts";
+import { refuseSecondValues } from "./shared/repeated-flags.ts";
 import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
 import { addSystemOptions } from "./shared/system-options.ts";
 import { addStartCommands } from "./start/start-program.ts";
@@ -116,11 +116,11 @@ export function buildProgram(
   addSuite(program, shell, end);
   addCompletion(program, shell);
   addSystemOptions(program);
-  addAliases(program);
   // After the hook that adds the flags of `fault`.
-  program.hook("preSubcommand", (_program, command) =>
-    watchNumbers(command, (note) => shell.err(wrapMessage(note, shell.errScreen))),
-  );
+  program.hook("preSubcommand", (_program, command) => {
+    refuseSecondValues(command);
+    watchNumbers(command, (note) => shell.err(wrapMessage(note, shell.errScreen)));
+  });
   groupCommands(program);
   return program;
 }

@@ -24,7 +24,7 @@ interface Envelope {
 
 /**
  * One line of `events.ndjson`. Testing `what` narrows it. Its fields are optional, because a stored
- * record may be damaged: checkers read those that they compute with through check/events.ts.
+ * record may be damaged: checkers read those that they compute with through check/shared/events.ts.
  */
 export type RunEvent = {
   [Name in EventName]: Envelope & { readonly what: Name } & Partial<FieldsOf<Name>>;

@@ -107,7 +107,7 @@ export interface ReusableDeployment {
   readonly redact?: (text: string) => string;
   /** Starts another copy of the system, with data of its own. The caller must stop it. */
   startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
-  /** For the comparison of its capacity with that copy's (workload/requests/slots.ts). */
+  /** For the comparison of its capacity with that copy's (workload/requests/read-back/slots.ts). */
   readonly slots?: {
     /** How many requests it may get at once. 0 if the comparison does not apply. */
     clients(): number;

@@ -34,16 +34,10 @@ export class Members {
     else if (kind === "member") this.#takeState(member, words);
     else if (kind === "plan") this.#takePlan(line.slice(kind.length));
     else if (kind === "failed") this.#takeFailure(member, words);
-    else if (kind === "set-aside") this.#takeSetAside([member, ...words]);
     else if (kind === "ready") {
       this.#awaited.clear();
       this.#onReady?.();
     }
-  }
-
-  #takeSetAside(volumes: readonly string[]): void {
-    const detail = `data that release 0.9.0 or earlier wrote is not in use, and is kept as ${volumes.join(", ")}`;
-    this.#report("alert", { code: "data-set-aside", detail });
   }
 
   #takePlan(json: string): void {

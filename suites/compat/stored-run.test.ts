@@ -1,6 +1,6 @@
 /**
- * A run and a workload of release f1906709 still work. The run is the output of
- * `run level2/kill-active --bed sim --seed 1 --workload probe`; the workload is from its guide.
+ * A run of release f1906709 still opens. It is the output of
+ * `run level2/kill-active --bed sim --seed 1 --workload probe`.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,15 +35,4 @@ await t.test("its summary serves as a baseline", async (t) => {
   t.match(JSON.parse(readFileSync(join(dir, "now/summary.json"), "utf8")), {
     baseline: { commit: /^f1906709/, compared: [/kill-active/], regressions: { length: 0 } },
   });
-});
-
-await t.test("the guide's workload runs, and its checker passes", async (t) => {
-  const dir = t.testdir(unpacked("f1906709/guides"));
-  const { out } = await commandHere(dir, ...RUN, "--workload", "./counter.mjs", "--json");
-  const { verdict, checks } = JSON.parse(out) as VerdictDocument;
-  t.equal(verdict, "pass");
-  t.match(
-    checks.find(({ name }) => name === "counter"),
-    { verdict: "pass", why: /reads in bounds/ },
-  );
 });

@@ -6,6 +6,7 @@
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
+import { type Pairs, pairCollector } from "../shared/repeated-flags.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { parseDuration, parseLevel } from "../shared/values.ts";
@@ -204,7 +205,11 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .option(...SITE_FLAGS.failureTimeout)
     .option(...SITE_FLAGS.lease)
     .option(...SITE_FLAGS.assumedRtt)
-    .option("--policy <name=value>", "set a policy, repeatable: slowDiskMs=250", addPolicy)
+    .option(
+      "--policy <name=value>",
+      "set a policy, repeatable: slowDiskMs=250",
+      pairCollector(parsePolicy),
+    )
     .addOption(
       new Option("--preferred <host>", "host that runs the VM first")
         .choices(["a", "b"] as const)
@@ -223,11 +228,11 @@ function addUp(program: Command, shell: Shell, end: End): void {
     });
 }
 
-function addPolicy(text: string, policy?: Record<string, string>): Record<string, string> {
+function parsePolicy(text: string): Pairs {
   const [, name, value] = /^(\w+)=(.+)$/.exec(text) ?? [];
   if (name === undefined || value === undefined)
     throw new InvalidArgumentError("Use name=value; see docs/reference/health.md.");
-  return { ...policy, [name]: value };
+  return { [name]: value };
 }
 
 function parsePort(text: string): number {

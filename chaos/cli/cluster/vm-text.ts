@@ -6,7 +6,6 @@
 import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
-import { isServing } from "../../uses/cluster/availability.ts";
 import type { ClusterStatus, VmStatus } from "../../uses/cluster/control/control.ts";
 import { outageOf } from "../../uses/cluster/status.ts";
 
@@ -14,7 +13,7 @@ export function vmState(status: VmStatus): string {
   const { level, redundant, resyncPercent, hosts } = status;
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);
   if (reports("split-brain")) return "split brain";
-  if (!isServing(status)) return "not serving";
+  if (!status.serving) return "not serving";
   if (status.unchecked !== undefined && (redundant || level === null)) return "not checked";
   if (level === null) return "unprotected";
   if (redundant) return "redundant";
@@ -29,7 +28,7 @@ export function vmTable(vms: readonly VmStatus[], paint: Paint): readonly string
     const { vm, level, active, redundant } = status;
     const [client] = status.clients;
     const isWell = redundant && status.unchecked === undefined;
-    const style = isWell ? "green" : isServing(status) ? "yellow" : "red";
+    const style = isWell ? "green" : status.serving ? "yellow" : "red";
     const address = client === undefined ? "" : `${client.address}:${client.port}`;
     const state = paint(style, vmState(status).padEnd(18));
     return row(vm, `${level ?? "-"}`, active ?? "-", state + address);

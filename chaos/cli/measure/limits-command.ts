@@ -88,7 +88,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
   // Drawing the charts takes a second or more, so it is skipped after Ctrl-C.
   const isDrawn = !shell.signal.aborted;
-  if (isDrawn) await writeReports(folder, findings, shell.cwd);
+  if (isDrawn) await writeReports(folder, findings);
   else saveSweep(folder, sweep);
   const isVerbose = options.verbose === true;
   const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
@@ -104,7 +104,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   const report = renderLimits(findings, shell.outScreen, { isVerbose, footer });
   shell.out(
     options.json
-      ? `${JSON.stringify(documentOf(findings, folder, shell.cwd), null, 2)}\n`
+      ? `${JSON.stringify(documentOf(findings, folder), null, 2)}\n`
       : (answer === printed ? "" : answer) + report,
   );
   if (failure !== null) return reportFailure(failure, shell);

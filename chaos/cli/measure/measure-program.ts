@@ -3,6 +3,7 @@
 import { type Command, Option } from "@commander-js/extra-typings";
 import { usesRealSites } from "../../../harness/record/beds.ts";
 import { BEDS } from "../../plan/choices.ts";
+import { addText } from "../shared/repeated-flags.ts";
 import {
   addOption,
   GUEST,
@@ -73,8 +74,8 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--value-bytes <size>", "size of each write: 8KiB (default: 100)")
     .option(
       "--flush <time|file>",
-      "2ms, or fio's output; a= or b= for one site (default: 1 to 10 ms)",
-      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
+      "2ms, or fio's output; a= or b= for one site; repeatable (default: 1 to 10 ms)",
+      addText,
     )
     .option("--base-latency <time>", "latency without distance: 4ms, or median first: 2ms,4ms")
     .option("--data-size <size>", "data that a resync must copy: 2TB")
@@ -85,11 +86,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option(...SITE)
     .option(...GUEST)
     .option("--level <list>", "protection levels (default: 2,3)")
-    .option(
-      "--objective <text>",
-      'repeatable (default: "write p99 < 15ms")',
-      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
-    )
+    .option("--objective <text>", 'repeatable (default: "write p99 < 15ms")', addText)
     .addOption(new Option("--bed <bed>", "default: local, or compose for a service").choices(BEDS))
     .option("--with-dr", "also measure an asynchronous copy at each distance")
     .option("--jitter <time>", 'each way: 1ms, or "1ms, 0.5% up to 80ms"')

@@ -6,12 +6,12 @@ import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-
 import { BEDS, usesRealSites } from "../../../harness/record/beds.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
-import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Shard } from "../../../reports/ci/summary.ts";
 import { needingBullMq } from "../../experiments/queue/load.ts";
 import type { RunSettings } from "../../plan/settings.ts";
 import { REPORTERS, type ReporterChoice } from "../../uses/ci/reporter-names.ts";
 import { progressTo } from "../shared/progress.ts";
+import { addText, repeatable } from "../shared/repeated-flags.ts";
 import { SITE, settingOptions } from "../shared/setting-options.ts";
 import { type End, EXIT_HELP, type Shell, STATUS } from "../shared/shell.ts";
 import {
@@ -29,7 +29,7 @@ const SHARDS_MAX = 1_000;
 const REPORTER = [
   "--reporter <name[:file]>",
   `write a report, repeatable: ${REPORTERS.join(", ")}`,
-  addReporter,
+  repeatable(addReporter),
 ] as const;
 const SHARD = ["--shard <i/n>", "run part i of n; `merge` joins the parts", parseShard] as const;
 const BASELINE = [
@@ -117,7 +117,7 @@ function commandOfRuns(program: Command, name: string) {
     .option(
       "--vary <name=values>",
       "run each value of a setting, such as distance=0,100,300mi; repeatable",
-      (text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
+      addText,
     )
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
     .addOption(
@@ -178,7 +178,7 @@ export function addWorker(program: Command, shell: Shell, end: End): void {
     .option(
       "--system <name|file>",
       "a system that it runs; repeatable (default: pair and pool)",
-      (system, earlier: readonly string[] | undefined) => [...(earlier ?? []), system],
+      addText,
     )
     .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
     .addOption(
@@ -238,10 +238,8 @@ export function addRunCommands(program: Command, shell: Shell, end: End): void {
     .addHelpText("after", SIM_HELP)
     .action(async (scenario, options) => {
       const { runCommand } = await import("./run-command.ts");
-      const { profile, level } = options as RunSettings & { readonly profile?: string };
-      if (profile !== undefined && scenario !== undefined)
-        throw new UsageError("give a scenario or --profile, not both", "Leave --profile out.");
-      const name = scenario ?? `swarm/${profile ?? (level === 1 ? "pool" : "everything")}`;
+      const { level } = options as RunSettings;
+      const name = scenario ?? (level === 1 ? "swarm/pool" : "swarm/everything");
       end(await runCommand([name], { ...options, command: "sim" }, shell));
     });
 }

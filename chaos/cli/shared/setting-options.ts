@@ -3,41 +3,25 @@
  * settings in chaos/plan/settings.ts.
  */
 
-import { resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
-import { joinGuest, splitGuest } from "../../../harness/guests/compose/read/name.ts";
-import { UsageError } from "../../../harness/support/usage-error.ts";
 import { SETTINGS, type Setting } from "../../plan/settings.ts";
+import { addText, type Collector, type Pairs, pairCollector } from "./repeated-flags.ts";
 import { parseFlag } from "./values.ts";
 
-type Options = Readonly<Record<string, string>>;
+export const addOption: Collector<Pairs> = pairCollector((text) =>
+  parseFlag(SETTINGS.option.schema, text),
+);
 
 export const SYSTEM = [SETTINGS.system.flag, SETTINGS.system.help] as const;
 export const SSH = [SETTINGS.ssh.flag, SETTINGS.ssh.help] as const;
-export const GUEST = [SETTINGS.guest.flag, SETTINGS.guest.help, onlyGuest] as const;
+export const GUEST = [SETTINGS.guest.flag, SETTINGS.guest.help] as const;
 export const OPTION = [SETTINGS.option.flag, SETTINGS.option.help, addOption] as const;
 
 export const SITE = [
   "--site <site=services>",
-  "compose file: put services at a site, as in b=db; with --guest, b=all",
-  (text: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
+  "compose file: put services at a site, as in b=db; with --guest, b=all; repeatable",
+  addText,
 ] as const;
-
-export function addOption(text: string, earlier: Options | undefined): Options {
-  return { ...earlier, ...parseFlag(SETTINGS.option.schema, text) };
-}
-
-/** @throws UsageError for a second guest, which would otherwise replace the first */
-export function onlyGuest(text: string, earlier: string | undefined): string {
-  if (earlier === undefined || earlier === text) return text;
-  const first = splitGuest(earlier);
-  const second = splitGuest(text);
-  const isWhole = first.listed.length === 0 || second.listed.length === 0;
-  const listed = isWhole ? [] : [...new Set([...first.listed, ...second.listed])];
-  const isOneFile = first.file !== "" && resolve(first.file) === resolve(second.file);
-  const hint = isOneFile ? `Use --guest ${joinGuest(first.file, listed)}.` : "Give only one.";
-  throw new UsageError("--guest is given twice, but a pair runs one guest", hint);
-}
 
 /** One option for each setting. */
 export function settingOptions(): readonly Option[] {
@@ -47,7 +31,6 @@ export function settingOptions(): readonly Option[] {
     option.helpGroup(gate === undefined ? (load === undefined ? group : "Load:") : "Gates:");
     if (choices !== undefined) option.choices(choices);
     else if (schema === SETTINGS.option.schema) option.argParser(addOption);
-    else if (setting === SETTINGS.guest) option.argParser(onlyGuest);
     else option.argParser((text) => parseFlag(schema, text));
     return option;
   });

@@ -7,6 +7,7 @@ import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { joinSystem, type SystemParts } from "../../../harness/support/system-flags.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { addText } from "./repeated-flags.ts";
 
 const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrink"];
 
@@ -19,16 +20,12 @@ export function addSystemOptions(program: Command): void {
     command
       .option(
         "--env-file <file>",
-        "with --system, or init --guest: use this in place of .env",
-        more,
+        "with --system, or init --guest: use this in place of .env; repeatable",
+        addText,
       )
-      .option("--without <services>", "compose file: leave these services out", more)
+      .option("--without <services>", "compose file: leave these services out; repeatable", addText)
       .hook("preAction", qualifySystem);
   }
-}
-
-function more(text: string, earlier: readonly string[] | undefined): readonly string[] {
-  return [...(earlier ?? []), text];
 }
 
 /** @throws UsageError for a flag that the system cannot honour */

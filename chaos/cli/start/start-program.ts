@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
-import { addOption, onlyGuest, SITE } from "../shared/setting-options.ts";
+import { addOption, SITE } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
@@ -49,9 +49,12 @@ function addInit(program: Command, shell: Shell): void {
     .option(
       "--guest <file#services>",
       "instead, write faultline.yml, which protects these services, or without # all",
-      onlyGuest,
     )
-    .option("--option <name=value>", "its protocol and port: client=postgres://vm:5433", addOption)
+    .option(
+      "--option <name=value>",
+      "its protocol and port: client=postgres://vm:5433; repeatable",
+      addOption,
+    )
     .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")
     .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
     .option(SITE[0], "with --guest: move the application to site b: b=all", SITE[2])

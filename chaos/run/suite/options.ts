@@ -94,19 +94,18 @@ const optionsSchema = v.object({
 } satisfies Record<Exclude<keyof ClusterOptions, keyof TopologyOptions>, v.GenericSchema>);
 
 /**
- * The options in `known` that have a value. Unknown ones raise a warning rather than an error,
- * because version 0.1.0 accepted them.
+ * The options that have a value.
+ * @throws HarnessError BAD_SCENARIO for one that is not in `known`
  */
 function knownOptions(options: object, known: object): object {
   const names = Object.keys(known);
-  for (const name of Object.keys(options).filter((key) => !names.includes(key))) {
-    const message = `startCluster ignores the unknown option "${name}"${didYouMean(name, names)}`;
-    process.emitWarning(escapeControls(message), { code: "FAULTLINE_UNKNOWN_OPTION" });
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown !== undefined) {
+    const message = `startCluster has no option "${unknown}"${didYouMean(unknown, names)}`;
+    throw new HarnessError("BAD_SCENARIO", escapeControls(message), { hint: HINT });
   }
   return Object.fromEntries(
-    Object.entries(options).filter(
-      ([name, value]) => names.includes(name) && value !== undefined && value !== null,
-    ),
+    Object.entries(options).filter(([, value]) => value !== undefined && value !== null),
   );
 }
 

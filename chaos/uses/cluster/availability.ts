@@ -53,11 +53,6 @@ export function isUnchecked({ vms = [], application }: ClusterStatus): boolean {
   return application?.writes === "not-checked" || vms.some((vm) => vm.unchecked !== undefined);
 }
 
-/** The cluster of an earlier release does not report `serving`. */
-export function isServing({ serving, active }: VmStatus): boolean {
-  return serving ?? active !== null;
-}
-
 /** The name of a host's state. Both hosts report the same one for what is a state of the pair. */
 export function hostStateName(view: HostView, vm: VmStatus | undefined): string {
   const { derived, right } = view;

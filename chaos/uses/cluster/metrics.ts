@@ -6,7 +6,7 @@
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { isServed } from "../../run/steps/converge.ts";
-import { isServing, isUnchecked } from "./availability.ts";
+import { isUnchecked } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, VmStatus } from "./control/control.ts";
 import { healthOf, outageOf, statusOf } from "./status.ts";
@@ -76,7 +76,7 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
       );
     },
   },
-  vm_serving: ofVm("1 if clients at some site get replies.", isServing),
+  vm_serving: ofVm("1 if clients at some site get replies.", (vm) => vm.serving),
   vm_checked: ofVm(
     "1 if the probe can tell whether the guest serves.",
     ({ vm }, { incidents }) => incidents.whyUnchecked(vm) === undefined,
@@ -178,7 +178,7 @@ export function startMonitoring(context: LiveContext): Endpoints {
 
 /** Why `/healthz` fails, or null. */
 function problemOf({ vms = [], application }: ClusterStatus, { rig }: LiveContext): string | null {
-  const isServingAll = vms.length === 0 ? isServed(rig) : vms.every(isServing);
+  const isServingAll = vms.length === 0 ? isServed(rig) : vms.every((vm) => vm.serving);
   if (!isServingAll) return "not serving";
   if (application?.isDown === true) return "not serving the application";
   return null;

@@ -74,7 +74,7 @@ function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterS
   const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
   const active =
     dr.active === null || isSilent(context.rig, dr.active.host) ? null : dr.active.host;
-  const away = { hosts, active, inSync: false, redundant: false };
+  const away = { hosts, active, serving: active !== null, inSync: false, redundant: false };
   return { ...status, dr, hosts, vms: (status.vms ?? []).map((vm) => ({ ...vm, ...away })) };
 }
 
@@ -149,6 +149,7 @@ function vmStatusOf(rig: RealRig, { vm, level, dataDir }: VmContext): VmStatus {
     vm,
     level: rig.hosts().some(({ derived }) => derived === "unprotected") ? null : level,
     active,
+    serving: active !== null,
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
     ...redundancyOf({ active, hosts, health: healthOf(rig, dataDir) }, rig),
     clients: rig.clients(),

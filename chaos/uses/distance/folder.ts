@@ -4,7 +4,7 @@
  */
 
 import { statSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import * as v from "valibot";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -69,7 +69,7 @@ function upgraded(sweep: Sweep): Sweep {
 }
 
 /** What `--json` prints and `limits.json` holds. */
-export function documentOf(findings: Findings, folder: string, cwd: string): object {
+export function documentOf(findings: Findings, folder: string): object {
   const {
     measurements: _measurements,
     stretchMeasurements: _stretches,
@@ -95,14 +95,13 @@ export function documentOf(findings: Findings, folder: string, cwd: string): obj
     ...(needsFlushTime(findings) && { flushCommand: FIO_COMMAND }),
     ...(drMeasurements === undefined ? {} : { dr: findings.dr }),
     folder,
-    relativeFolder: relative(cwd, folder),
   };
 }
 
 /** @throws HarnessError RUN_FOLDER */
-export async function writeReports(folder: string, findings: Findings, cwd: string): Promise<void> {
+export async function writeReports(folder: string, findings: Findings): Promise<void> {
   saveSweep(folder, findings.sweep);
-  writeDocument(join(folder, SWEEP_FILES.json), documentOf(findings, folder, cwd));
+  writeDocument(join(folder, SWEEP_FILES.json), documentOf(findings, folder));
   // The chart library is large: it is loaded only after the measurements.
   const { renderChart } = await import("../../../reports/limits/chart.ts");
   const { renderLimitsPage } = await import("../../../reports/limits/page.ts");

@@ -1,4 +1,4 @@
-/** Finds what disturbed a test, and when. owners.ts names each cause. */
+/** Finds what disturbed a test, and when. timeline.ts names each cause. */
 
 import { isSimulated } from "../../record/beds.ts";
 import { concerns } from "../../record/by-vm.ts";

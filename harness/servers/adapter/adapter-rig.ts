@@ -256,10 +256,8 @@ export class AdapterSystem implements Launcher {
     };
   }
 
-  /** Passes `address` only on request: an older adapter may give that parameter another meaning. */
   #connect(node: AdapterNode, address = node.address): NodeClient | Promise<NodeClient> {
-    const hasProxies = this.#settings.adapter.clientProxies === true;
-    return hasProxies ? this.#driver.connect(node, address) : this.#driver.connect(node);
+    return this.#driver.connect(node, address);
   }
 
   #clients(): readonly ClientAddress[] {

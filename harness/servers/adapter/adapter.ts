@@ -148,7 +148,7 @@ export interface Driver {
   command(node: AdapterNode): readonly string[];
   /**
    * Opens a connection. After an error the harness closes it and opens another.
-   * @param address given with `clientProxies`: the IP address to use in place of `node.address`
+   * @param address the IP address to dial. Only with `clientProxies` can it differ from `node.address`
    */
   connect(node: AdapterNode, address?: string): NodeClient | Promise<NodeClient>;
   /** True if the error proves that a write had no effect. All other errors are indeterminate. */

@@ -136,7 +136,14 @@ await t.test("an unelected host reports why it cannot serve, and what to run", a
   await rig.start("q1");
   await wait(3);
   t.match(rig.hosts()[1], { derived: "blocked", right: "ceded" });
-  const vm = { vm: "vm1", level: 2, active: null, redundant: false, resyncPercent: null };
+  const vm = {
+    vm: "vm1",
+    level: 2,
+    active: null,
+    serving: false,
+    redundant: false,
+    resyncPercent: null,
+  };
   const vms = [{ ...vm, clients: [], hosts: rig.hosts(), health: healthOf(rig) }];
   const alerts = healthAlerts({ vms }, "Run `faultline heal`.");
   const lines = alerts.flatMap((alert) => alertLines(alert, SCREEN, { isInCompose: true }));
@@ -151,7 +158,14 @@ await t.test("full disks ask for space, and failed disks for no forced boot", as
     for (const host of ["a", "b"])
       await rig.brokenDisks.set(host, { kind: "error", on: ["write"], code });
     await wait(5);
-    const vm = { vm: "vm1", level: 2, active: null, redundant: false, resyncPercent: null };
+    const vm = {
+      vm: "vm1",
+      level: 2,
+      active: null,
+      serving: false,
+      redundant: false,
+      resyncPercent: null,
+    };
     const vms = [{ ...vm, clients: [], hosts: rig.hosts(), health: healthOf(rig, "/srv/disks") }];
     return healthAlerts({ vms }, cure).map(({ hint }) => hint);
   };

@@ -112,9 +112,9 @@ await t.test(
   "what cannot be decided is unknown and named, what is no history is refused",
   async (t) => {
     const slow = storedPath("linearizability/bad-only-the-search-sees.ndjson");
-    const { status, out } = await faultline("check", slow, "--budget-ms", "0");
+    const { status, out } = await faultline("check", slow, "--time-limit", "1ms");
     t.equal(status, 2);
-    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 0 ms for all keys ran out/);
+    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 1 ms for all keys ran out/);
     writeFileSync(join(cwd, "empty.ndjson"), "");
     writeFileSync(
       join(cwd, "bad.ndjson"),

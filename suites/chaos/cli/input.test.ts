@@ -34,14 +34,13 @@ await t.test("every reader of a time or a distance takes the same spellings", as
   }
   for (const text of ["240 kilometres", "240 Kilometers", "240KM"]) {
     t.same(parseSites({ distance: text }), parseSites({ distance: "240km" }), text);
-    t.equal(read("km", text), 240);
+    t.equal(read("distance", text), read("distance", "240km"));
   }
-  t.equal(read("miles", "150 Miles"), 150);
-  t.equal(read("km", "100mi"), 160.9344);
+  t.equal(read("distance", "150 Miles"), 150);
   t.equal(parseObjective("downtime < 2"), null, "a bare number has no unit here");
-  t.throws(() => read("miles", "5 furlongs"), {
+  t.throws(() => read("distance", "5 furlongs"), {
     message: /unknown unit/,
-    hint: /--(distance|miles) 0\.\.600/,
+    hint: /--distance 0\.\.600/,
   });
   t.throws(() => v.parse(duration({ max: 100 }), "2 secunds"), /such as 20ms, got/);
 });

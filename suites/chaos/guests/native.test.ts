@@ -45,7 +45,7 @@ await t.test("what a native guest cannot do is refused with the reason", async (
     "run level2/kill-active --guest redis --bed compose": /bed compose: .* containers/,
     "run level2/late-frames --guest redis": /needs bed sim.* leave --guest out/,
     "sim --guest postgres --seeds 1..2": /bed sim/,
-    "limits --guest postgres --level 2,3 --miles 0..9": /at Level 3/,
+    "limits --guest postgres --level 2,3 --distance 0..9mi": /at Level 3/,
     "run level1/two-hosts --guest redis": /several VMs/,
     "up --guest redis --vms 2": /several VMs/,
     "run dr/site-loss --guest postgres --workload set": /recovery site/,

@@ -2,7 +2,6 @@
  * Scenario files as users write them: defaults, units, error messages, the JSON Schema, and the
  * files that `faultline init` generates.
  */
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Ajv } from "ajv";
@@ -71,15 +70,15 @@ await t.test("a problem names the field, the rule and the value", (t) => {
   t.end();
 });
 
-await t.test("startCluster takes a scenario's spellings and warns of others", async (t) => {
+await t.test("startCluster takes a scenario's spellings and refuses others", async (t) => {
   t.equal(planOf({ topology: { linkDelayMs: "20ms" } }).topology.linkDelayMs, 20);
   t.equal(planOf({ switches: "two" }).topology.switches, "two");
   t.hasStrict(planOf({ sites: "two", level: "3" }).topology, { switches: "two", level: 3 });
   t.throws(() => planOf({ sites: "two", switches: "one" }), /differ/);
   t.throws(() => planOf({ seed: 0.5 }), /seed: must be a whole number/);
-  process.removeAllListeners("warning");
-  planOf({ linkDelay: 20 } as ClusterOptions);
-  t.match(await once(process, "warning"), [{ message: '"linkDelay"; did you mean "linkDelayMs"' }]);
+  const mistyped = { linkDelay: 20 };
+  for (const options of [mistyped, { topology: mistyped }])
+    t.throws(() => planOf(options as ClusterOptions), /"linkDelay"; did you mean "linkDelayMs"/);
 });
 
 await t.test("the JSON Schema accepts valid scenarios and rejects mistakes", (t) => {

@@ -90,9 +90,8 @@ await t.test("what a campaign cannot honour is refused", async (t) => {
     "run level2 --time-limit 1s": /--time-limit needs a single scenario/,
     "run swarm/calm --resume": /--resume needs --seeds, --runs or --time-limit/,
     "run swarm/calm --time-limit 1s --seed 3": /cannot be combined with --seed/,
-    "run swarm/calm --minutes 1 --baseline x": /cannot be combined with --baseline/,
+    "run swarm/calm --time-limit 1m --baseline x": /cannot be combined with --baseline/,
     "run swarm/calm --runs 2 --seeds 1..2": /cannot be used with/,
-    "sim swarm/calm --profile disk --runs 1": /not both/,
     "sim --system etcd --runs 1 --require-marks": /count no coverage points/,
     "sim --runs 1 --host-command sh": /for real processes/,
   }))

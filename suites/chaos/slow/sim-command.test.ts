@@ -35,7 +35,7 @@ function sim(...args: readonly string[]) {
 const summaryIn = (stdout: string): CampaignSummary => JSON.parse(stdout) as CampaignSummary;
 
 await t.test("passing seeds print totals and leave no run folder", async (t) => {
-  const { exitCode, stdout, stderr } = await sim("--seeds", "1..2", "--profile", "power");
+  const { exitCode, stdout, stderr } = await sim("--seeds", "1..2", "swarm/power");
   t.equal(exitCode, 0, stderr);
   t.match(stdout, /^PASS {2}swarm\/power, bed sim, level 2: 2 of 2 seeds\n/);
   t.match(stdout, /seeds\/s with \d+ threads; [\d.]+ × real time/);
@@ -49,15 +49,7 @@ await t.test("passing seeds print totals and leave no run folder", async (t) => 
 
 await fullSizeTest("one and two threads give equal coverage; --json is one document", async (t) => {
   const of = async (jobs: string): Promise<CampaignSummary> => {
-    const { stdout } = await sim(
-      "--seeds",
-      "1..2",
-      "--profile",
-      "network",
-      "--jobs",
-      jobs,
-      "--json",
-    );
+    const { stdout } = await sim("--seeds", "1..2", "swarm/network", "--jobs", jobs, "--json");
     return summaryIn(stdout);
   };
   const [one, two] = [await of("1"), await of("2")];
@@ -75,13 +67,13 @@ await fullSizeTest("one and two threads give equal coverage; --json is one docum
 });
 
 await t.test("--require-marks makes missed coverage points an unknown verdict", async (t) => {
-  const { exitCode, stdout } = await sim("--seeds", "1..1", "--profile", "calm", "--require-marks");
+  const { exitCode, stdout } = await sim("--seeds", "1..1", "swarm/calm", "--require-marks");
   t.equal(exitCode, 2);
   t.match(stdout, /^UNKNOWN[\s\S]*missed +alone-by-policy/);
 });
 
 await t.test("a stopped campaign resumes where it was", async (t) => {
-  const args = ["--seeds", "1..400", "--profile", "calm", "--jobs", "1"];
+  const args = ["--seeds", "1..400", "swarm/calm", "--jobs", "1"];
   const run = sim(...args);
   const file = join(cwd, ".faultline/sim/calm-1-400.json");
   // It is saved while it runs, at first perhaps before any seed has finished.
@@ -109,9 +101,9 @@ await t.test("a stopped campaign resumes where it was", async (t) => {
   t.match((await sim(...args, "--resume")).stderr, /there is no campaign to resume/);
 });
 
-await t.test("a usage error lists the valid choices", async (t) => {
-  const { exitCode, stderr } = await sim("--seeds", "1..2", "--profile", "chaos");
+await t.test("an unknown profile is a usage error", async (t) => {
+  const { exitCode, stderr } = await sim("--seeds", "1..2", "swarm/chaos");
   t.equal(exitCode, 4);
-  t.match(stderr, /Allowed choices are calm, network, disk, power, site, grey, everything/);
+  t.match(stderr, /swarm\/chaos/);
   t.equal((await sim()).exitCode, 4);
 });

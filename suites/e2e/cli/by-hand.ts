@@ -37,7 +37,7 @@ export function start(...args: readonly string[]) {
     reject: false,
     stdin: "ignore",
     // A cluster is kept for as long as its test takes.
-    timeout: args[0] === "up" || args.includes("--keep") ? 0 : 60_000,
+    timeout: args[0] === "up" || args.includes("--keep-cluster") ? 0 : 60_000,
   });
 }
 
@@ -47,7 +47,7 @@ export function isThere(name: string): boolean {
 
 /** Ended with the test, if it is not by then. */
 export async function up(t: Test, name: string, ...args: readonly string[]) {
-  const running = start("up", "--name", name, ...args);
+  const running = start("up", "--cluster", name, ...args);
   t.teardown(async () => {
     running.kill("SIGINT");
     await running;

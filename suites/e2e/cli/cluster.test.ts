@@ -77,7 +77,7 @@ await t.test("commands inject and heal faults, audit and stop the cluster", asyn
     t.equal(exitCode, 4, args.join(" "));
     t.match(stderr, why);
   }
-  const again = await start("up", "--name", "demo");
+  const again = await start("up", "--cluster", "demo");
   t.equal(again.exitCode, 3);
   t.match(again.stderr, /\[CLUSTER_EXISTS\]/);
 

@@ -208,7 +208,7 @@ await fullSizeTest("a plan of real processes is repeated and counted", async (t)
   });
   const check = { name: "durability", verdict: "fail", why: "lost" };
   forge("real", plan, { schema: 1, verdict: "fail", commit: "c0ffee", checks: [check] });
-  const { status, out, err } = await faultline("replay", "real", "--times", "1");
+  const { status, out, err } = await faultline("replay", "real", "--runs", "1");
   t.equal(status, 1, err);
   t.match(out, /otherwise +pass\n +\.faultline\/runs\/\S+\n/);
   t.match(out, /\n0 of 1 runs matched the stored verdict \(fail: durability\)\n/);
@@ -236,7 +236,7 @@ await fullSizeTest("a failed real run is shrunk, and its result is repeated", as
   const scenario = { beds: ["local"], workload: "short", steps, expect: { mustNotBoot: [1] } };
   writeFileSync(join(cwd, "no-boot.json"), JSON.stringify(scenario));
   t.equal((await faultline("run", "no-boot.json", "--out", "boot")).status, 1);
-  const { status, out, err } = await faultline("shrink", "boot/runs/latest", "--times", "1");
+  const { status, out, err } = await faultline("shrink", "boot/runs/latest", "--runs", "1");
   t.equal(status, 0, err);
   t.match(out, /\n {2}reproduces +in 1 of 1 run\n/);
   t.match(out, /\n {2}replay +.* run boot\S+scenario\.yaml --seed \d+ --bed local\n/);

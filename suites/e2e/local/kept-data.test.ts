@@ -63,7 +63,7 @@ await t.test("data survives a restart, and no refusal touches it", async (t) => 
   await close();
   await up("", async () => {
     await askGuest({ address, port }, "SET", "hello", "world");
-    t.match(await up("--name second"), { status: 3, err: /a running cluster uses/ });
+    t.match(await up("--cluster second"), { status: 3, err: /a running cluster uses/ });
   });
   let value: string | null = null;
   await up("--level 3", async () => {

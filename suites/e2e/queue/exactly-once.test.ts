@@ -6,7 +6,7 @@ import t from "tap";
 import { NEEDS_REDIS } from "../../support/redis.ts";
 import { setUp } from "./setup.ts";
 
-const SIM = "sim --seeds 1..4 --keep-going --profile calm";
+const SIM = "sim swarm/calm --seeds 1..4 --keep-going";
 
 await t.test(
   "with one worker killed and one paused, each seed counts once",

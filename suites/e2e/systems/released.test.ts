@@ -1,7 +1,4 @@
-/**
- * Backward compatibility: the guides' example adapter and custom fault from release f1906709 still
- * work, and so do data volumes that earlier releases wrote.
- */
+/** The data volumes that earlier releases wrote still open. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -10,32 +7,11 @@ import { faultline, waitFor } from "../../support/command.ts";
 import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
-import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-import { firstOrAll, fullSizeTest, sampled } from "../../support/size.ts";
+import { needs, userProject } from "../../support/servers.ts";
+import { firstOrAll, sampled } from "../../support/size.ts";
 import { needsImage } from "../../support/vm-image.ts";
 
 const needsRedis = needs("redis-sentinel");
-
-await fullSizeTest("the adapter fails over without a lost write", needsRedis, async (t) => {
-  const cwd = userProject(t);
-  unpackInto(cwd, "f1906709/guides");
-  const run = await runIn(cwd, "any/kill-primary --system ./redis-wait.mjs --workload probe");
-  t.same(problemsOf(run), []);
-  t.match(run, { system: { name: "redis-wait" }, lost: { acknowledged: 0 } });
-  t.type(run.recovery[0]?.measuredMs, "number");
-});
-
-await t.test("the fault takes effect, and the checker runs", needs("etcd"), async (t) => {
-  const cwd = userProject(t);
-  unpackInto(cwd, "f1906709/guides");
-  const run = await runIn(cwd, "quota.yaml --system ./etcd-quota.mjs");
-  // On a busy machine etcd may hold an election that the fault did not cause.
-  const checks = run.checks.filter(({ name }) => name !== "no-election");
-  t.same(problemsOf({ ...run, checks }), []);
-  const whyOf = (check: string) => run.checks.find(({ name }) => name === check)?.why;
-  t.match(whyOf("faults"), /space exceeded/);
-  t.match(whyOf("no-election"), /^\d+ elections$/);
-});
 
 const needsGuest = needsMount().skip === false ? needsRedis : needsMount();
 

@@ -13,7 +13,7 @@ await t.test("workers in containers run a campaign", { skip, timeout: 900_000 },
   t.teardown(() => project.remove());
   const compose = (line: string) => project.compose("--profile", "campaign", ...line.split(" "));
   await compose("up -d --build --scale worker=2 worker");
-  const sim = "sim --seeds 1..3 --profile calm";
+  const sim = "sim swarm/calm --seeds 1..3";
   t.match(await compose(`run --rm -T worker faultline ${sim}`), /^PASS.*3 of 3 seeds/m);
   const outside = faultline(
     `${sim} --queue redis://${await compose("port queue 6379")}`,

@@ -13,7 +13,7 @@ const options = { ...needsMount(), timeout: 1_800_000 };
 t.setTimeout(3_600_000);
 
 await t.test("the correct server passes, with every kind of fault", options, async (t) => {
-  const { why, faults = {} } = await search(`--system ${ADAPTER} --minutes 4`, t.testdir());
+  const { why, faults = {} } = await search(`--system ${ADAPTER} --time-limit 4m`, t.testdir());
   t.equal(why, "");
   const missed = Object.entries(faults).filter(([, it]) => /time|effect/.test(String(it)));
   t.strictSame(missed, []);
@@ -23,7 +23,7 @@ await t.test("two minutes find at least eight of the nine bugs", options, async 
   const [missed, folder] = [[] as string[], t.testdir()];
   for (const bug of Object.keys(BUGS)) {
     const { verdict, why } = await search(
-      `--system ${ADAPTER} --option bug=${bug} --minutes 2`,
+      `--system ${ADAPTER} --option bug=${bug} --time-limit 2m`,
       folder,
     );
     t.comment(`${bug}: ${why}`);
@@ -34,7 +34,7 @@ await t.test("two minutes find at least eight of the nine bugs", options, async 
 
 await t.test("shrink cuts a dense plan to a few steps", options, async (t) => {
   const folder = t.testdir();
-  const flags = `--system ${ADAPTER} --option bug=no-fsync --seeds 1..1 --minutes 2`;
+  const flags = `--system ${ADAPTER} --option bug=no-fsync --seeds 1..1 --time-limit 2m`;
   const [failure] = (await search(flags, folder)).failures;
   const shrink = faultline(`shrink ${failure?.record} --system ${ADAPTER} --json`, folder);
   const { steps } = JSON.parse((await shrink.ended).stdout) as ShrunkRun;

@@ -16,7 +16,7 @@ import { NEEDS_REDIS, startRedis } from "../../support/redis.ts";
 import { MUTATIONS } from "../../tools/mutants/mutations.ts";
 import { plant } from "../../tools/mutants/plant.ts";
 
-const SIM = "sim --seeds 1..4 --keep-going --profile calm";
+const SIM = "sim swarm/calm --seeds 1..4 --keep-going";
 
 t.setTimeout(600_000);
 
@@ -62,7 +62,7 @@ await t.test(
 await t.test("one worker serves campaigns of different levels", { ...NEEDS_REDIS }, async (t) => {
   const { redis, run, worker, totals } = await setUp(t);
   worker();
-  const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
+  const sim = (rest: string) => run(`sim swarm/calm --seeds 1..1 ${rest}`).ended;
   await sim(`--queue ${redis.url} --out two`);
   await sim(`--queue ${redis.url} --level 3 --out three`);
   await sim("--level 3 --out local");
@@ -104,8 +104,11 @@ await t.test(
   { ...NEEDS_REDIS },
   async (t) => {
     const { redis, run, totals } = await setUp(t);
-    const sim = (rest: string) => run(`sim --seeds 1..1 --profile calm ${rest}`).ended;
-    t.match(await sim(`--queue ${redis.url} --minutes 1s`), { exitCode: 3, stderr: /no worker/ });
+    const sim = (rest: string) => run(`sim swarm/calm --seeds 1..1 ${rest}`).ended;
+    t.match(await sim(`--queue ${redis.url} --time-limit 1s`), {
+      exitCode: 3,
+      stderr: /no worker/,
+    });
 
     const server = await QueueServer.connect(redis.url, { role: "worker", threads: 1 });
     const broken = new Worker(

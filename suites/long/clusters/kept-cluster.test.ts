@@ -1,5 +1,5 @@
 /**
- * A kept cluster is one that stays up for an operator, after `faultline up` or `run --keep`.
+ * A kept cluster is one that stays up for an operator, after `faultline up` or `run --keep-cluster`.
  * Commands to it must work even while other commands run against it. In its status, `sole` means
  * that a host is standalone.
  */
@@ -29,7 +29,7 @@ await t.test("an audit beside a host that hangs leaves the VM serving", async (t
 });
 
 await t.test("of two clusters that start under one name, one is kept and found", async (t) => {
-  const both = [start("up", "--name", "twin"), start("up", "--name", "twin")];
+  const both = [start("up", "--cluster", "twin"), start("up", "--cluster", "twin")];
   t.teardown(async () => {
     for (const running of both) running.kill("SIGINT");
     await Promise.all(both);
@@ -54,7 +54,7 @@ await t.test("a failed run keeps its cluster, and later faults leave its verdict
   const scenario = readFileSync("chaos/scenarios/level2/kill-active.yaml", "utf8");
   const strict = scenario.replace("workload: reference", "workload: short");
   writeFileSync(join(cwd, "strict.yaml"), `${strict}expect: { boots: 0 }\n`);
-  const running = start("run", "strict.yaml", "--seed", "7", "--keep");
+  const running = start("run", "strict.yaml", "--seed", "7", "--keep-cluster");
   t.teardown(async () => {
     running.kill("SIGINT");
     await running;

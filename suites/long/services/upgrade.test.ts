@@ -136,36 +136,3 @@ for (const [level, release, name, layer] of [
     },
   );
 }
-
-/** 0.9.0 finds no folder for its volume, and starts a new one. */
-const ROLL_BACK = `old=/proc/$(ps -o pid,args | awk '$4 ~ /supervisor.sh$/ { print $1; exit }')/root/dev/shm/volume/data/%2Fdata
-  mkdir $old; echo rollback >$old/writer`;
-
-await t.test(
-  "after a rollback to 0.9.0 the cluster boots, and names the other copy",
-  { skip, timeout: 600_000 },
-  (t) => {
-    const folder = t.testdir(unpacked("15d05feb/service"));
-    const fixture = join(folder, "volume");
-    unpackData(fixture, "15d05feb/service-volume");
-    return withProtected(t, folder, async (stack) => {
-      const mount = `--volume=${fixture}:/fixture:ro`;
-      await stack.compose("run --rm -T --no-deps", mount, "faultline-setup", "sh", "-ec", RESTORE);
-      await stack.up();
-      await stack.compose(`exec -T host-${await stack.redundant()} busybox sh -ec`, ROLL_BACK);
-      await stack.compose("down");
-      await stack.up();
-      t.match(flat(await stack.faultline("status")), /data-set-aside.*kept as set-aside-1-data/);
-      const at = { address: "127.0.0.1", port: await stack.port("switch-a", 6_379) };
-      t.equal(await askGuest(at, "GET", "written-by"), "15d05feb");
-      await stack.compose("down");
-      edit(folder, "compose.yml", "data:/data", "data:/data, set-aside-1-data:/other");
-      edit(folder, "compose.yml", "\n  data:", "\n  data:\n  set-aside-1-data:");
-      await stack.init();
-      await stack.up();
-      const script = "read -r text </other/writer; echo $text";
-      t.equal(await stack.inMember(await stack.redundant(), "db", script), "rollback");
-      t.notMatch(await stack.faultline("status"), "data-set-aside");
-    });
-  },
-);

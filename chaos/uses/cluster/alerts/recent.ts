@@ -46,7 +46,6 @@ export const ADVICE: Readonly<Record<string, string>> = {
   "bad-metadata": DAMAGE_HINT,
   "no-good-copy": "Repair the disk that has the current copy, or restore a backup.",
   "guest-out-of-memory": `${STEPS.moreMemory}.`,
-  "data-set-aside": `To read it, declare a volume of that name, mount it in a member, and ${STEPS.initAgain}.`,
   "volume-full": `Delete data in the guest${STEPS.largerVolume}.`,
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",

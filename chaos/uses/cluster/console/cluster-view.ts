@@ -22,7 +22,7 @@ import { counted, ms, whole } from "../../../../reports/model/format.ts";
 import type { FaultView } from "../../../run/steps/by-hand.ts";
 import { HOST_STALLED, MACHINE_BUSY } from "../alerts/recent.ts";
 import { applicationFacts } from "../application.ts";
-import { isServing, isUnchecked } from "../availability.ts";
+import { isUnchecked } from "../availability.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
@@ -88,7 +88,7 @@ function startOf(rig: RealRig): number {
 function overallState(status: ClusterStatus, hasProblem: boolean): State {
   const { vms = [], alerts = [], application } = status;
   if (vms.some(hasDiverged)) return bad("split brain");
-  if (!vms.every(isServing) || application?.isDown === true) return bad("outage");
+  if (!vms.every((vm) => vm.serving) || application?.isDown === true) return bad("outage");
   const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
   if (isUnchecked(status) && !isExposed) return degraded("not checked");
   if (isExposed || hasProblem) return degraded("degraded");

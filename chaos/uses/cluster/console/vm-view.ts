@@ -6,7 +6,6 @@
 
 import { clientCommandOf, type GuestDefinition } from "../../../../harness/guests/guest.ts";
 import type { Action, State, VmItem } from "../../../../reports/console/view.ts";
-import { isServing } from "../availability.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { command } from "./actions.ts";
 import { bad, busy, degraded, good, neutral } from "./states.ts";
@@ -71,7 +70,7 @@ export function isStandalone({ derived, runs }: VmStatus["hosts"][number]): bool
 function stateOf(status: VmStatus): State {
   const { level, redundant, resyncPercent } = status;
   if (hasDiverged(status)) return bad("split brain");
-  if (!isServing(status)) return bad("not serving");
+  if (!status.serving) return bad("not serving");
   if (resyncPercent !== null) return busy(`resync ${resyncPercent} %`);
   if (status.unchecked !== undefined && (redundant || level === null))
     return degraded("not checked");

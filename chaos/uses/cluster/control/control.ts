@@ -71,8 +71,8 @@ export interface VmStatus {
   readonly level: number | null;
   /** The host that serves the VM, if any. */
   readonly active: string | null;
-  /** Clients at some site get replies. Read it with `isServing`. */
-  readonly serving?: boolean;
+  /** Clients at some site get replies. */
+  readonly serving: boolean;
   /** Why the probe cannot tell whether the guest serves. `serving` then rests on less evidence. */
   readonly unchecked?: "no-ping" | "no-login";
   /** Another host has the VM's data, or in a pool room for it. */

@@ -66,7 +66,7 @@ export function descriptionOf(flags: SweepFlags, method: Method, routeFactor: nu
   const given = flags.rtt === undefined ? "distance" : "rtt";
   return {
     routeFactor,
-    unit: flags.km !== undefined || /k/i.test(flags.distance ?? "") ? "km" : "miles",
+    unit: /k/i.test(flags.distance ?? "") ? "km" : "miles",
     given: flags.ping === undefined ? given : "link",
     conditions: [
       ...(guestOf(flags) === guestOf({}) ? [] : [`--guest ${guestOf(flags).name}`]),

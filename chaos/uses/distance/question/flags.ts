@@ -2,12 +2,7 @@
  * Parses the values of the flags of `faultline limits`: distances, times, rates and sizes with
  * their units. A bad value throws a `UsageError` with a correct example.
  */
-import {
-  KM_PER_MILE,
-  parseMiles,
-  ROUTE_FACTOR,
-  rttOfMiles,
-} from "../../../../harness/record/fibre.ts";
+import { parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
 import { readBandwidth } from "../../../../harness/support/input/bandwidth.ts";
 import { readDuration, readDurationWithUnit } from "../../../../harness/support/input/duration.ts";
@@ -15,7 +10,7 @@ import { readPerSecond } from "../../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 
 /** The alternative flags for the distance, which is the x axis of a sweep. */
-export const AXES = ["distance", "miles", "km", "rtt"] as const;
+export const AXES = ["distance", "rtt"] as const;
 export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
 
@@ -25,12 +20,6 @@ type Reader = (text: string) => number | null;
 
 const MS: Reader = readDuration;
 const TIME_WITH_UNIT: Reader = (text) => (text === "0" ? 0 : readDurationWithUnit(text));
-const MILES: Reader = (text) => (/[a-z]/i.test(text) ? parseMiles(text) : readDuration(text));
-const KM: Reader = (text) => {
-  const length = MILES(text);
-  if (length === null || !/[a-z]/i.test(text)) return length;
-  return Number((length * KM_PER_MILE).toPrecision(14));
-};
 /** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
 const BYTES: Reader = (text) => {
   const [, amount, prefix = "", binary] =
@@ -66,8 +55,6 @@ interface Quantity {
 
 const QUANTITIES = {
   distance: { example: "0..600mi", max: 32_000, unit: "mi", units: parseMiles },
-  miles: { example: "0..600", max: 32_000, units: MILES },
-  km: { example: "0,100,250", max: 52_000, units: KM },
   rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
   points: { example: "7", min: 2, max: POINTS_MAX },
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
@@ -136,8 +123,7 @@ export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly n
       (_, index) => from + ((to - from) * index) / (points - 1),
     );
   });
-  const perMile = rttOfMiles(1, routeFactor);
-  const factor = { distance: perMile, miles: perMile, km: perMile / KM_PER_MILE, rtt: 1 }[axis];
+  const factor = axis === "distance" ? rttOfMiles(1, routeFactor) : 1;
   const rtts = new Set(values.map((value) => Number((value * factor).toFixed(3))));
   if (rtts.size <= POINTS_MAX) return [...rtts].sort((left, right) => left - right);
   throw badFlag(`a sweep takes at most ${POINTS_MAX} distances, got ${rtts.size}`, example);

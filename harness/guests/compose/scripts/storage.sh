@@ -21,32 +21,18 @@ overlay() {
 }
 
 # Usage: migrate <member> <old folder> <volume>. Releases up to 0.9.0 protected one service, and
-# stored each of its volumes under the path in its container. After a rollback they start that folder
-# anew, and the volume keeps its own files.
+# stored each of its volumes under the path in its container. A volume with files is never replaced.
 migrate() {
-  local volume="$3" count=0
   if [ "$1" != "$labelled" ] || [ ! -d "$data/$2" ]; then return; fi
+  if ! is_empty "$data/volumes/$3"; then
+    say "$1" "uses the volume $3, and leaves the other copy in the folder $2"
+    return
+  fi
   mkdir -p "$data/volumes"
-  until is_empty "$data/volumes/$volume"; do
-    count=$((count + 1))
-    # A compose file can mount a volume of this name.
-    volume=set-aside-$count-$(printf %s "$3" | tr -c 'A-Za-z0-9_.-' _)
-  done
-  [ ! -d "$data/volumes/$volume" ] || rmdir "$data/volumes/$volume"
-  mv -T "$data/$2" "$data/volumes/$volume"
+  [ ! -d "$data/volumes/$3" ] || rmdir "$data/volumes/$3"
+  mv -T "$data/$2" "$data/volumes/$3"
   sync -f "$data"
-  say "$1" "moved its data to the volume $volume"
-}
-
-# Each boot names these, until a member mounts them or they are empty.
-name_set_aside() {
-  local folder volumes=
-  for folder in "$data"/volumes/set-aside-*; do
-    if is_empty "$folder" || grep -qF "${folder##*/}" "$plan/storage"; then continue; fi
-    say storage "the unused volume ${folder##*/} has the data that release 0.9.0 or earlier wrote"
-    volumes="$volumes ${folder##*/}"
-  done
-  [ -z "$volumes" ] || tell_host "set-aside$volumes"
+  say "$1" "moved its data to the volume $3"
 }
 
 # Usage: layer <member> <digest of its image and settings> <root>

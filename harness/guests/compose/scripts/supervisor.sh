@@ -128,7 +128,6 @@ done
 cd /
 fail_as storage
 . "$plan/storage"
-name_set_aside
 fail_as supervisor
 is_set_up=yes
 was_up=yes

@@ -3,7 +3,7 @@
  * faults still active. An outage that ends only because the harness heals a fault fails it.
  *
  * able-hosts.ts decides when each host of the pair was able to serve. The time that a native guest
- * or its application takes does not count (check/owners/guest-time.ts).
+ * or its application takes does not count (check/timeline/guest-time.ts).
  */
 
 import { byTime } from "../../../check/recovery/gaps.ts";

@@ -49,26 +49,15 @@ await t.test("an interrupted wait is tried again", { ...options }, async (t) => 
   );
 });
 
-await t.test("after a rollback both copies of a volume are kept", { ...options }, async (t) => {
-  const folder = t.testdir({ storage: "", "%2Fdata": { file: "first" } });
-  const boot = (): Promise<string> =>
-    inBusyBox(folder, "migrate db %2Fdata db:%2Fx; name_set_aside");
-  const rollBack = (text: string): Promise<string> =>
-    inBusyBox(folder, `mkdir %2Fdata; printf ${text} >%2Fdata/file`);
-  t.notMatch(await boot(), "set-aside");
-  await rollBack("second");
-  t.match(await boot(), /^set-aside set-aside-1-db__2Fx$/m);
-  await rollBack("third");
-  await boot();
-  t.match(await boot(), /^set-aside set-aside-1-db__2Fx set-aside-2-db__2Fx$/m, "at each boot");
-  const volumes = readdirSync(join(folder, "volumes"));
-  t.same(
-    volumes.map((volume) => readFileSync(join(folder, "volumes", volume, "file"), "utf8")),
-    ["first", "second", "third"],
-  );
+await t.test("a migration never replaces a volume that has files", { ...options }, async (t) => {
+  const folder = t.testdir({ "%2Fdata": { file: "first" } });
+  const boot = (): Promise<string> => inBusyBox(folder, "migrate db %2Fdata data; echo booted");
+  const fileIn = (path: string): string => readFileSync(join(folder, path, "file"), "utf8");
+  t.match(await boot(), /moved its data.*booted$/s);
   t.notOk(existsSync(join(folder, "%2Fdata")));
-  await inBusyBox(folder, "echo volume db set-aside-1-db__2Fx >storage");
-  t.match(await boot(), /^set-aside set-aside-2-db__2Fx$/m, "one that is mounted is in use");
+  await inBusyBox(folder, "mkdir %2Fdata; printf second >%2Fdata/file");
+  t.match(await boot(), /leaves the other copy in the folder %2Fdata.*booted$/s);
+  t.same(["volumes/data", "%2Fdata"].map(fileIn), ["first", "second"]);
 });
 
 await t.test("each code of the scripts has a remedy of its own", async (t) => {

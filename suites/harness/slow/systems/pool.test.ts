@@ -118,7 +118,7 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
     out: /swarm.pool.*level 1/,
   });
   t.match(await run("run level1/kill-host --level 3"), { status: 4, err: /needs Level 1/ });
-  t.match(await run("sim --profile pool --level 3 --seeds 1..2"), { status: 4 });
+  t.match(await run("sim swarm/pool --level 3 --seeds 1..2"), { status: 4 });
   const slow =
     "run level1/kill-host --level 1 --bed sim --seed 1 --workload short --max-downtime 100ms";
   t.match(await run(`${slow} --verbose`), { status: 1, out: /VM reboots +1\n/ });
@@ -127,7 +127,7 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
     out: /same verdict and figures/,
   });
   t.match(await run("replay .faultline/runs/latest --until 1500ms"), { out: /member/ });
-  t.match(await run("shrink .faultline/runs/latest --seconds 1"), { status: 0 });
+  t.match(await run("shrink .faultline/runs/latest --time-limit 1s"), { status: 0 });
 });
 
 await t.test("random plans pass", async (t) => {

@@ -27,11 +27,11 @@ const parse = (out: string) => JSON.parse(out) as { curves: Curve[]; folder: str
 
 await t.test("a sweep answers, stores its reports and can be checked again", async (t) => {
   const dir = t.testdir({});
-  const swept = await commandHere(dir, ...QUICK, "--miles", "150,600", "--json");
+  const swept = await commandHere(dir, ...QUICK, "--distance", "150,600mi", "--json");
   t.match(swept, { status: 2, out: "but that is undecided" }, "100 samples cannot bound a p99");
   const { curves, folder } = parse(swept.out);
   t.equal(curves.length, 2);
-  t.match(swept.out, /"relativeFolder": "\.faultline.limits/);
+  t.match(folder, /\.faultline.limits/);
   for (const { fit, points, outcome } of curves) {
     t.equal(outcome, "within");
     t.ok(Math.abs((fit?.slope ?? 0) - 1) < 0.05, "a write takes one round trip");
@@ -133,9 +133,9 @@ await t.test("flags take lists, ranges and units", async (t) => {
   t.same(rtts({ rtt: "0.1,0.4s" }), [100, 400]);
   t.same(rtts({ rtt: "0..1, 200", points: "2" }), [0, 1, 200]);
   t.same(rtts({ rtt: "0,50,150" }), [0, 50, 150]);
-  for (const miles of ["0..1,200", "1,200..2,400", "0..12,500", "1,200", "0...600"])
-    t.throws(() => rtts({ miles }), /is ambiguous/, miles);
-  t.same(rtts({ km: "100", routeFactor: "1" }), [0.98]);
+  for (const range of ["0..1,200", "1,200..2,400", "0..12,500", "1,200", "0...600"])
+    t.throws(() => rtts({ distance: `${range}mi` }), /is ambiguous/, range);
+  t.same(rtts({ distance: "100km", routeFactor: "1" }), [0.98]);
   const rate = (bandwidth: string) => settingsOf({ bandwidth }).method.impairment?.rateKBps;
   t.same(["8Mbit", "8Mb/s", "8MB/s"].map(rate), [1_000, 1_000, 8_000]);
 });
@@ -143,14 +143,15 @@ await t.test("flags take lists, ranges and units", async (t) => {
 await t.test("bad input gets exit 4 and an example, and starts nothing", async (t) => {
   const dir = t.testdir({});
   for (const flags of [
-    "--miles=600..0",
-    "--miles=1,000",
-    "--miles=",
+    "--distance=600..0mi",
+    "--distance=1,000mi",
+    "--distance=",
+    "--distance=365",
     "--rtt=5parsecs",
     "--rtt=0..900",
     "--points=1000",
-    "--miles=0..1,2..3 --points=40",
-    "--miles=1 --km=1",
+    "--distance=0..1mi,2..3mi --points=40",
+    "--distance=1mi --rtt=1",
     "--objective=fast",
     "--objective=downtime>1s",
     "--level=1",
@@ -171,10 +172,10 @@ await t.test("bad input gets exit 4 and an example, and starts nothing", async (
     "--boot-ms=soon",
     "--system=etcd --boot-ms=1s",
     "--workload-option=a=1",
-    "--link=nowhere",
-    "--link=nowhere --km=1",
+    "--ping=nowhere",
+    "--ping=nowhere --distance=1km",
     "--from=nowhere",
-    "--from=. --miles=1",
+    "--from=. --distance=1mi",
   ]) {
     const ended = await commandHere(dir, "limits", ...flags.split(" "));
     t.match(ended, { status: 4, err: /Example: faultline limits --/ }, flags);

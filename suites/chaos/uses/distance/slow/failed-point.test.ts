@@ -33,7 +33,7 @@ await t.test("a failed point keeps its disks, and the printed commands work", as
   const latest = (): string =>
     realpathSync(join(cwd, ".faultline/limits/latest/points/level2-5.365ms"));
   const flags =
-    "--km 365 --level 2 --jitter 1ms --seed 4 --samples 20 --flush 1ms --objective 'read p50 < 2ms'";
+    "--distance 365km --level 2 --jitter 1ms --seed 4 --samples 20 --flush 1ms --objective 'read p50 < 2ms'";
   const swept = await paste(`${FAULTLINE} limits --bed sim ${flags}`);
   t.match(swept, { exitCode: 1, stdout: /FAILED a safety check: invariants: peer-current/ });
   t.notMatch(swept.stdout, /no request succeeded/, "the simulator stopped, not the pair");
@@ -55,7 +55,7 @@ await t.test("a failed point keeps its disks, and the printed commands work", as
 
 await t.test("the replay command selects one point and keeps the other flags", async (t) => {
   const { topology } = planOf({ seed: 1, level: 3, rtt: 4 });
-  const sweep = { miles: "0..600", points: "9", level: "2,3", withDr: true, loss: "1%" };
+  const sweep = { distance: "0..600mi", points: "9", level: "2,3", withDr: true, loss: "1%" };
   t.equal(pointReplay(sweep, topology), `${FAULTLINE} limits --rtt 4ms --level 3 --loss 1%`);
   t.match(
     pointReplay(sweep, { ...topology, dr: 80 }),

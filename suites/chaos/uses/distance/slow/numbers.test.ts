@@ -48,7 +48,7 @@ await t.test("every command refuses an ambiguous number, or prints its reading",
   const parse = (line: string) => commandHere(dir, ...line.split(" "), "--help");
   for (const line of [
     "limits --rate 2.500",
-    "limits --km=0..2.500",
+    "limits --distance=0..2.500km",
     "limits --flush a=1ms,b=2.500us",
     "limits --data-size 2.500GB",
     "run --rate 2.500",
@@ -60,6 +60,6 @@ await t.test("every command refuses an ambiguous number, or prints its reading",
   t.match(await parse("run --rate 3.125"), { status: 0, err: /3\.125 is read as a decimal/ });
   t.match(await parse("run --option waitMs=2.000"), { status: 0, err: /not as in 2000/ });
   t.match(await parse("limits --rtt 2,5ms"), { status: 0, err: /2 and 5/ });
-  const plain = "limits --rtt 3.100ms --loss 1.250 --km 0,100,250 --ping 1.500 --rate 2.5";
+  const plain = "limits --rtt 3.100ms --loss 1.250 --distance 0,100,250km --ping 1.500 --rate 2.5";
   t.has(await parse(plain), { status: 0, err: "" });
 });

@@ -33,7 +33,7 @@ await t.test("requests and rates are read as people write them", async (t) => {
 
 await t.test("loss costs a request a few round trips, which can decide it", async (t) => {
   const request = "12 writes, 3 reads, 40ms";
-  const flags = "--km 365 --points 2 --failure-timeout 1s --loss";
+  const flags = "--distance 365km --points 2 --failure-timeout 1s --loss";
   const rare = await ask(t.testdir({}), `${flags} 0.1% --samples 530 --request`, request);
   t.same([rare.status, rare.answer], [0, "365 km: yes"]);
   const { answer, point } = await ask(
@@ -48,7 +48,7 @@ await t.test("loss costs a request a few round trips, which can decide it", asyn
 await t.test("the answer is printed before the search for the limit", async (t) => {
   const lines: string[] = [];
   const write = (text: string) => void lines.push(text);
-  const words = "limits --bed sim --level 2 --km 100 --flush 1ms".split(" ");
+  const words = "limits --bed sim --level 2 --distance 100km --flush 1ms".split(" ");
   await inShell(t.testdir({}), (shell) =>
     runProgram(words, "0", { ...shell, out: write, err: write }),
   );

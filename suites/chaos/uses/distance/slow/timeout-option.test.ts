@@ -2,7 +2,7 @@
 import t from "tap";
 import { settingsOf } from "../../../../../chaos/uses/distance/question/settings.ts";
 
-const flags = { km: "365", failureTimeout: "1.5s" };
+const flags = { distance: "365km", failureTimeout: "1.5s" };
 
 await t.test("--failure-timeout sets a server's own timeout", (t) => {
   const names = { etcd: "electionMs", "redis-sentinel": "downAfterMs", postgres: "promoteAfterMs" };

@@ -67,6 +67,7 @@ await t.test(
       level: 2,
       active: "a",
       redundant: false,
+      serving: true,
       resyncPercent: null,
       clients: [],
       hosts: [],
