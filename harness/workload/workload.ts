@@ -356,9 +356,9 @@ export class RunningLoad implements Workload {
         (operations.includes("write") ? probeWrite(place.prefix, firstProbeKey + slot) : PING),
       aimedAt: (choice) => requests?.aimedAt(choice),
       late: (lateUs) => this.#lag?.observe(lateUs),
-      ended: ({ kind }) => {
-        if (kind === "ok") this.lastAckAt = clock.now();
-        cleaner?.clean();
+      ended: (ending) => {
+        if (ending.kind === "ok") this.lastAckAt = clock.now();
+        cleaner?.clean(ending);
       },
     });
     const own = Math.ceil((liveMax * vms) / this.#places.length);

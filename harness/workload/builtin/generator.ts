@@ -7,8 +7,9 @@
  * guest (the application in the VM) with little memory can run for hours.
  *
  * This cleanup is suspended during fault windows, where it would hide the fault's effects, unless
- * the guest is full. A full guest accepts only overwrites, and an overwritten value cannot be
- * checked.
+ * new keys need the room. Without room only overwrites succeed, and an overwritten value cannot be
+ * checked. So overwrites never outnumber the other acknowledged writes, once each shared key has
+ * had its turn.
  */
 import { invariant } from "../../../node/core/invariant.ts";
 import { type AgedQueue, createAgedQueue } from "../aged-queue.ts";
@@ -62,8 +63,12 @@ interface Keys {
   readonly openLists: (List | null)[];
   readonly fullLists: AgedQueue<List>;
   listCount: number;
-  /** The guest refused a write for lack of memory, and no key has been deleted since. */
-  isGuestFull: boolean;
+  /** The guest was full or an overwrite was withheld, and no key has been deleted since. */
+  needsRoom: boolean;
+  /** Writes to shared keys that are acknowledged or under way. */
+  overwrites: number;
+  /** Acknowledged once-writes and appends. */
+  checkable: number;
   readonly limits: Record<"onceLive" | "listLength" | "fullLists" | "slack" | "valueBytes", number>;
 }
 
@@ -75,7 +80,7 @@ interface Leaving {
 }
 
 type UnderWay =
-  | { readonly kind: "other" }
+  | { readonly kind: "other" | "overwrite" }
   | { readonly kind: "once"; readonly key: string }
   | { readonly kind: "append"; readonly list: List }
   | { readonly kind: "leaving"; readonly leaving: Leaving };
@@ -102,7 +107,9 @@ export function createReferenceLoad(options: ReferenceLoadOptions) {
     openLists: Array.from({ length: OPEN_LISTS }, () => null),
     fullLists: createAgedQueue(),
     listCount: 0,
-    isGuestFull: false,
+    needsRoom: false,
+    overwrites: 0,
+    checkable: 0,
     limits: {
       onceLive: options.onceLiveMax ?? 8_000,
       listLength: options.listLengthMax ?? 64,
@@ -120,7 +127,7 @@ export function createReferenceLoad(options: ReferenceLoadOptions) {
       const client = clients[index];
       invariant(client !== undefined, "a client's index is not negative");
       return {
-        /** @param isFaultWindow while true, no key is cleaned up unless the guest is full */
+        /** @param isFaultWindow while true, no key is cleaned up unless new ones need room */
         next: (isFaultWindow: boolean) => next(keys, client, isFaultWindow),
         /** Call it after each `next`. */
         ended: (outcome: Outcome) => ended(keys, client, outcome),
@@ -146,7 +153,7 @@ function createClient(seed: number, name: string): Client {
 
 function next(keys: Keys, client: Client, isFaultWindow: boolean): Choice {
   invariant(client.underWay === null, "a client has one operation under way");
-  if ((!isFaultWindow || keys.isGuestFull) && client.isCleaningNext) {
+  if ((!isFaultWindow || keys.needsRoom) && client.isCleaningNext) {
     client.leaving ??= takeLeaving(keys);
     if (client.leaving !== null) {
       client.isCleaningNext = false;
@@ -161,6 +168,16 @@ function next(keys: Keys, client: Client, isFaultWindow: boolean): Choice {
   if (kind >= 3) return read(keys, client);
   if (kind === 1 && onceLive(keys) < 1.5 * keys.limits.onceLive) return writeOnce(keys, client);
   if (kind === 2 && keys.fullLists.size() < keys.limits.fullLists) return append(keys, client);
+  return overwrite(keys, client);
+}
+
+function overwrite(keys: Keys, client: Client): Choice {
+  if (keys.overwrites >= Math.max(keys.checkable, keys.shared.length)) {
+    keys.needsRoom = true;
+    return read(keys, client);
+  }
+  keys.overwrites += 1;
+  client.underWay = { kind: "overwrite" };
   return load("write", pick(keys.shared, client), newValue(keys, client));
 }
 
@@ -172,7 +189,7 @@ function takeLeaving(keys: Keys): Leaving | null {
   }
   // Start below the limit, to leave room for the other clients' in-flight writes.
   const isNearLimit = onceLive(keys) > keys.limits.onceLive - keys.limits.slack;
-  if (!isNearLimit && !keys.isGuestFull) return null;
+  if (!isNearLimit && !keys.needsRoom) return null;
   const key = keys.once.shift();
   if (key === undefined) return null;
   keys.onceElsewhere += 1;
@@ -219,7 +236,10 @@ function ended(keys: Keys, client: Client, outcome: Outcome): void {
   const { underWay } = client;
   invariant(underWay !== null, "only an operation under way ends");
   client.underWay = null;
-  if (outcome === "full") keys.isGuestFull = true;
+  if (outcome === "full") keys.needsRoom = true;
+  if (underWay.kind === "overwrite" && outcome !== "ok") keys.overwrites -= 1;
+  if (outcome === "ok" && (underWay.kind === "once" || underWay.kind === "append"))
+    keys.checkable += 1;
   if (underWay.kind === "once") {
     keys.onceElsewhere -= 1;
     if (outcome !== "fail" && outcome !== "full") keys.once.push(underWay.key);
@@ -233,7 +253,7 @@ function ended(keys: Keys, client: Client, outcome: Outcome): void {
     return;
   }
   if (leaving.f === "read") keys.onceElsewhere -= 1;
-  keys.isGuestFull = false;
+  keys.needsRoom = false;
   client.leaving = null;
 }
 

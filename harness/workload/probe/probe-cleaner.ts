@@ -3,8 +3,9 @@
  * a new key at a fixed rate. An application with little memory can then run for hours.
  */
 
-import type { Clock, Pace } from "../../rig/connection.ts";
+import type { Clock, Ending, Pace } from "../../rig/connection.ts";
 import type { AgedQueue } from "../aged-queue.ts";
+import { outcomeOf } from "../history/choice.ts";
 import { Bulk, inOrder } from "../pacing/bulk.ts";
 import type { Loop, Seat } from "../pacing/loops.ts";
 
@@ -33,6 +34,8 @@ export class ProbeCleaner implements Loop {
   /** Connects lazily: an unused connection would add to every reconnect storm. */
   #bulk: Bulk | null = null;
   #nextAt = 0;
+  /** The writes that a full guest has refused since the last batch. */
+  #refused = 0;
   #isStopped = false;
   #isMeasured = false;
 
@@ -48,12 +51,18 @@ export class ProbeCleaner implements Loop {
     if (hasBegun) this.#bulk?.abandon();
   }
 
-  /** Starts a batch if there are too many keys. The probe calls it after each write. */
-  clean(): void {
+  /**
+   * Starts a batch if there are too many keys. The probe calls it after each write. Each write that
+   * a full guest refuses costs one old key, or the probe's keys would take all of a small guest.
+   */
+  clean(ending: Ending): void {
     const { live, liveMax, seat, pace } = this.#options;
-    const excess = live.size() - Math.ceil((this.#isMeasured ? MEASURED_SHARE : 1) * liveMax);
+    if (outcomeOf(ending) === "full") this.#refused += 1;
+    const limit = Math.ceil((this.#isMeasured ? MEASURED_SHARE : 1) * liveMax);
+    const excess = Math.max(live.size() - limit, Math.min(this.#refused, live.size()));
     const isBusy = this.#bulk?.isDone === false || this.#clock.now() < this.#nextAt;
     if (excess <= 0 || isBusy || this.#isStopped) return;
+    this.#refused = 0;
     this.#nextAt = this.#clock.now() + CLEAN_EVERY_US;
     this.#bulk ??= new Bulk(this.#clock, [seat], { ...pace, connections: 1 });
     const size = Math.min(excess, BATCH.max, Math.max(BATCH.min, Math.ceil(excess * BATCH.share)));

@@ -170,9 +170,9 @@ await t.test(
 );
 
 await t.test(
-  "inside a fault window nothing is deleted, and keys stay bounded all the same",
+  "inside a fault window nothing is deleted while most writes can be checked",
   async (t) => {
-    const { choices, liveMost } = draw(60_000, {
+    const { choices, liveMost } = draw(18_000, {
       seed: 4,
       onceLiveMax: 300,
       isFaultWindow: (index) => index >= 10_000,
@@ -184,6 +184,31 @@ await t.test(
     t.ok([...lists].filter((key) => !deleted.has(key)).length <= 100);
   },
 );
+
+await t.test("at least half of the acknowledged writes can be checked", async (t) => {
+  const isShared = ({ key }: Choice) => key.startsWith("s");
+  const cases = {
+    "a long fault window": () => true,
+    "a guest that other keys have filled": (choice: Choice, index: number) =>
+      index < 2_000 || choice.value === null || isShared(choice),
+  };
+  for (const [name, isTaken] of Object.entries(cases)) {
+    const { choices } = draw(100_000, {
+      seed: 4,
+      onceLiveMax: 300,
+      isFaultWindow: () => true,
+      outcome: (choice, index) => (isTaken(choice, index) ? "ok" : "full"),
+    });
+    const writes = choices.filter(
+      (choice, index) => choice.value !== null && isTaken(choice, index),
+    );
+    t.ok(2 * writes.filter(isShared).length <= writes.length, name);
+    t.ok(
+      choices.slice(-2_000).some(({ f }) => f === "append"),
+      `${name}: new keys are still sent`,
+    );
+  }
+});
 
 await t.test("the final reads cover indeterminate writes, but not refused ones", async (t) => {
   const outcomes = { info: new Set<string>(), fail: new Set<string>() };
