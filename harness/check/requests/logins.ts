@@ -1,11 +1,14 @@
-/** Reports that a fault ended the login of a request file. Its client then logs in again. */
+/**
+ * Reports that the login of a request file ended during a fault. Its client then logs in again. A
+ * lost session gets the same reply as one that expired in the outage, so the text names both causes.
+ */
 import type { RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { partitionPoint } from "../shared/stats.ts";
 import { counted, grouped } from "../shared/wording.ts";
 
-/** A login that expires by its age is first accepted after the fault, or refused before it. */
+/** A login that was still accepted after the fault, or already refused before it, does not count. */
 export function describeEndedLogins(
   operations: readonly Operation[],
   events: readonly RunEvent[],
@@ -16,7 +19,7 @@ export function describeEndedLogins(
   );
   const lastAcknowledged = replied.findLastIndex(({ end }) => end.kind === "ok");
   const faults = faultsOf(events);
-  const ending = faults.filter(({ at }, index) => {
+  const idleTimesUs = faults.flatMap(({ at }, index) => {
     const until = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     // The requests of the next moments may still reach the application before the fault does.
     const outage = operations.find(({ end, invokedAt }) => invokedAt >= at && end.kind !== "ok");
@@ -25,13 +28,16 @@ export function describeEndedLogins(
       ({ invokedAt }) => invokedAt < (outage?.invokedAt ?? until),
     );
     const next = replied[first];
-    const wasValid = replied[first - 1]?.end.kind === "ok";
-    return (
-      wasValid && next?.details?.isLoggedOut && next.invokedAt < until && first < lastAcknowledged
-    );
+    const last = replied[first - 1];
+    if (last?.end.kind !== "ok" || next?.details?.isLoggedOut !== true) return [];
+    return next.invokedAt < until && first < lastAcknowledged
+      ? next.invokedAt - last.invokedAt
+      : [];
   });
-  if (ending.length === 0) return [];
+  if (idleTimesUs.length === 0) return [];
+  const ended = `${grouped(idleTimesUs.length)} of ${counted(faults.length, "fault")}`;
+  const idle = (Math.min(...idleTimesUs) / 1_000_000).toFixed(1);
   return [
-    `The login did not survive ${grouped(ending.length)} of ${counted(faults.length, "fault")}, so Faultline logged in again. Your users would have to do the same. Keep sessions, and the key that signs them, in a volume or the database.`,
+    `The login was refused after ${ended}, so Faultline logged in again. Either the application lost the session or its key, and your users would have to log in too. Or the login merely expired: by its age, by a newer login, or after as little as ${idle} s without a write.`,
   ];
 }

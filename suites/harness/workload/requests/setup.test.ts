@@ -95,13 +95,16 @@ await t.test("a login that a fault has ended is named, and one that has aged is 
     shop.handle = () => null;
     await load.write(1);
     shop.handle = handle;
+    load.skip(12_000);
     if (!endsAtFault) await load.write(1);
     portal.session = "forgotten";
     await untilAcknowledged(load);
     await load.judge();
     return describeEndedLogins(operationsOf(load.history.lines), load.events);
   };
-  t.match(await warningsOf(true), [/^The login did not survive 1 of 1 fault/]);
+  const [warning] = await warningsOf(true);
+  t.match(warning, /^The login was refused after 1 of 1 fault.*lost the session.*expired.* 12\D/);
+  t.notMatch(warning, /volume/, "nothing shows that the session was lost");
   t.same(await warningsOf(false), []);
 });
 
