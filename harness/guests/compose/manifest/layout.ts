@@ -5,8 +5,14 @@ import type { MemberPort, PublishedPort } from "../../../docker/file/published.t
 
 /** Holds the controller's `Outline`, as JSON. */
 export const OUTLINE_VARIABLE = "FAULTLINE_SERVICE";
-/** Holds the hosts' `Manifest`, as JSON. */
+/** Holds the hosts' `Manifest`, as JSON. In files of releases up to 0.12.0 it includes the members. */
 export const MANIFEST_VARIABLE = "FAULTLINE_MANIFEST";
+
+/** Holds the manifest's member at this index. Linux limits one variable to 128 KiB. */
+export function memberVariableOf(index: number): string {
+  return `${MANIFEST_VARIABLE}_${index}`;
+}
+
 /** A volume with BusyBox, and with what the members have handed over. */
 export const RUNTIME = "/.faultline";
 export const BUSYBOX = `${RUNTIME}/busybox`;

@@ -39,8 +39,10 @@ export interface Launch {
   readonly user: string;
   readonly addedGroups: readonly string[];
   readonly hostname: string;
-  /** The names under which it finds each member, itself included. */
-  readonly peers: Readonly<Record<string, readonly string[]>>;
+  /** Its names on each of its networks. */
+  readonly names?: Readonly<Record<string, readonly string[]>>;
+  /** Instead of `names`, in files of releases up to 0.12.0: the names of each member that it finds. */
+  readonly peers?: Readonly<Record<string, readonly string[]>>;
   /** Its `extra_hosts`, as lines of /etc/hosts. The address may be `host-gateway`. */
   readonly extraHosts: readonly string[];
   readonly capabilities: readonly string[];
@@ -130,6 +132,21 @@ export type Mount = {
   /** A copy of the user's file on the mirror. */
   | { readonly kind: "file"; readonly volume: string; readonly input: string }
 );
+
+/**
+ * The names under which a member finds each member, itself included. As under Compose, a name
+ * resolves only on a network that both have.
+ */
+export function peersOf(
+  { names = {}, peers }: Launch,
+  { members }: Manifest,
+): Readonly<Record<string, readonly string[]>> {
+  const found = members.flatMap((peer) => {
+    const shared = Object.keys(names).flatMap((network) => peer.names?.[network] ?? []);
+    return shared.length === 0 ? [] : [[peer.name, [...new Set(shared)]] as const];
+  });
+  return peers ?? Object.fromEntries(found);
+}
 
 /** @param test as in a compose file or an image. Empty if it turns the check off */
 export function checkCommandOf([form, ...words]: readonly string[]): readonly string[] {

@@ -36,7 +36,7 @@ export function manifestOf(guest: ComposeGuest, ports: PortPlan): Manifest {
     ...lifeOf(member, guest, ports),
     name: member.name,
     rootOf: rootOwnerOf(member, guest).name,
-    peers: peersOf(member, guest),
+    names: namesByNetwork(member, guest),
     mounts: mountsOf(member, guest),
   }));
   return {
@@ -107,7 +107,7 @@ function processOf({
   name,
   settings,
   image: { config: image },
-}: Member): Omit<Launch, keyof Life | "name" | "rootOf" | "peers" | "mounts"> {
+}: Member): Omit<Launch, keyof Life | "name" | "rootOf" | "names" | "mounts"> {
   const limits = Object.entries(settings.ulimits ?? {}).map(([kind, limit]): [string, Limit] => [
     kind,
     typeof limit === "object" ? limit : { soft: Number(limit), hard: Number(limit) },
@@ -229,21 +229,13 @@ function capabilitiesOf(settings: ServiceConfig): readonly string[] {
   return [...new Set([...kept, ...added])].map((name) => `CAP_${name}`);
 }
 
-/** As under Compose, a name resolves only on a network that both members have. */
-function peersOf({ settings }: Member, { members, config }: ComposeGuest): Launch["peers"] {
-  const peers = members.map((peer) => {
-    const shared = Object.keys(settings.networks).filter((name) => name in peer.settings.networks);
-    return [
-      peer.name,
-      [
-        ...new Set(
-          shared.flatMap((network) => [
-            ...namesOf(peer.name, config, network),
-            `${config.name}-${peer.name}-1`,
-          ]),
-        ),
-      ],
-    ] as const;
-  });
-  return Object.fromEntries(peers.filter(([, names]) => names.length > 0));
+function namesByNetwork(
+  { name, settings }: Member,
+  { config }: ComposeGuest,
+): NonNullable<Launch["names"]> {
+  const names = Object.keys(settings.networks).map(
+    (network) =>
+      [network, [...namesOf(name, config, network), `${config.name}-${name}-1`]] as const,
+  );
+  return Object.fromEntries(names);
 }

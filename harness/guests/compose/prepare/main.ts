@@ -6,7 +6,7 @@ import { chownSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { messageOf } from "../../../support/errors.ts";
-import { LOGIN_FILE, MANIFEST_VARIABLE, PLAN } from "../manifest/layout.ts";
+import { LOGIN_FILE, MANIFEST_VARIABLE, memberVariableOf, PLAN } from "../manifest/layout.ts";
 import type { Launch, Manifest } from "../manifest/manifest.ts";
 import { loginOf } from "./login.ts";
 import { type HostedMember, readAsMember, readMember, resolveIn } from "./member.ts";
@@ -60,8 +60,18 @@ function prepare(manifest: Manifest): void {
   for (const member of members) if (member.name === manifest.client) writeLogin(member);
 }
 
+function readManifest(): Manifest {
+  const manifest = JSON.parse(process.env[MANIFEST_VARIABLE] ?? "") as Manifest;
+  const members = [...manifest.members];
+  for (;;) {
+    const member = process.env[memberVariableOf(members.length)];
+    if (member === undefined) return { ...manifest, members };
+    members.push(JSON.parse(member) as Launch);
+  }
+}
+
 try {
-  prepare(JSON.parse(process.env[MANIFEST_VARIABLE] ?? "") as Manifest);
+  prepare(readManifest());
 } catch (error: unknown) {
   process.stderr.write(`${messageOf(error)}\n`);
   process.exitCode = 1;

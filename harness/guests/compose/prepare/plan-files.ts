@@ -3,7 +3,7 @@ import { quote } from "../../../../node/block/shell.ts";
 import { startsAfterReboot } from "../../../docker/restart-policy.ts";
 import { bootPlanOf, firstCheckMsOf } from "../manifest/boot-plan.ts";
 import { HOST_GATEWAY, RUN } from "../manifest/layout.ts";
-import type { Manifest } from "../manifest/manifest.ts";
+import { type Manifest, peersOf } from "../manifest/manifest.ts";
 import type { HostedMember } from "./member.ts";
 import { configOf, processOf } from "./oci.ts";
 import { storageScriptOf } from "./storage.ts";
@@ -42,7 +42,7 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
   ]);
   for (const member of members) {
     const own = `members/${member.name}`;
-    const peers = Object.entries(member.peers).map(
+    const peers = Object.entries(peersOf(member, guest)).map(
       ([peer, names]) => `${addressOf(peer, guest)} ${names.join(" ")}\n`,
     );
     files.set(`${own}/settings`, scriptOf(settingsOf(member, guest)));

@@ -6,6 +6,7 @@ import {
   guestAddressOf,
   HOST_GATEWAY,
   MANIFEST_VARIABLE,
+  memberVariableOf,
   ROOTS,
   RUNTIME,
 } from "../manifest/layout.ts";
@@ -122,7 +123,7 @@ export function hostServiceOf(
     ...inputs,
     command: ["busybox", "sh", `${ENTRY_POINTS}/host.sh`, host],
     environment: {
-      [MANIFEST_VARIABLE]: literal(JSON.stringify(manifest)),
+      ...literal(variablesOf(manifest)),
       ...(hasVm && { [ACCELERATOR]: null }),
     },
     // Compose writes a secret that comes from a variable into the container.
@@ -145,6 +146,14 @@ export function hostServiceOf(
       ...inputs.volumes,
     ],
   };
+}
+
+function variablesOf(manifest: Manifest): Readonly<Record<string, string>> {
+  const members = manifest.members.map(
+    (member, index) => [memberVariableOf(index), JSON.stringify(member)] as const,
+  );
+  const rest = JSON.stringify({ ...manifest, members: [] });
+  return { [MANIFEST_VARIABLE]: rest, ...Object.fromEntries(members) };
 }
 
 /** A host needs its own rights, and all that it passes on to a member. */

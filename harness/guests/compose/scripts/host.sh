@@ -8,7 +8,7 @@ scripts=${0%/*}
 plan=/tmp/plan
 
 node "$scripts/../prepare/main.js"
-unset FAULTLINE_MANIFEST
+for variable in $(env | sed -n 's/^\(FAULTLINE_MANIFEST[_0-9]*\)=.*/\1/p'); do unset "$variable"; done
 # No agent runs yet, which could add the remedy.
 trap 'echo "The members got no devices or network. The engine needs loop, bridge, veth and nftables in its kernel, and must not be rootless." >&2' EXIT
 cp /sbin/docker-init "$plan/init"

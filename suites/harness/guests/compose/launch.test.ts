@@ -7,6 +7,7 @@ import {
   fieldsIn,
   fingerprintOf,
 } from "../../../../harness/guests/compose/manifest/fingerprint.ts";
+import { peersOf } from "../../../../harness/guests/compose/manifest/manifest.ts";
 import { manifestOf, problemsOfMembers } from "../../../../harness/guests/compose/plan/launch.ts";
 import { planPorts } from "../../../../harness/guests/compose/plan/ports.ts";
 import { identityOf } from "../../../../harness/guests/compose/prepare/identity.ts";
@@ -67,15 +68,18 @@ await t.test("members start in order, and know those on their networks", async (
     assets: {},
   };
   const guest = guestOf(services, { images: { db: POSTGRES } });
-  const { members } = plan(guest);
+  const manifest = plan(guest);
+  const { members } = manifest;
+  const peers = members.map((member) => peersOf(member, manifest));
   t.match(members, [
     { name: "db", job: "no", setUpPorts: [5_432] },
-    { name: "schema", job: "yes", needs: { db: "healthy" }, peers: { db: ["db", "pg"] } },
+    { name: "schema", job: "yes", needs: { db: "healthy" } },
     { name: "app", job: "no", needs: { schema: "completed" } },
     { name: "worker", job: "no" },
     { name: "assets", job: "maybe" },
   ]);
-  t.same(members[2]?.peers, { app: ["app", "shop-app-1"] });
+  t.match(peers[1], { db: ["db", "pg"] });
+  t.same(peers[2], { app: ["app", "shop-app-1"] });
   t.same(problemsOfMembers(guest), []);
   t.match(textOf(problemsOfMembers(guestOf({ ...services, db: {} }))), "db, which has no check");
   t.match(problemsOfProject(guestOf(services, { listed: ["app", "db"] })), [{ add: "schema" }]);

@@ -1,0 +1,32 @@
+/** A live cluster with 100 members. */
+import t from "tap";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { ProtectedStack } from "../../support/protected-stack.ts";
+
+const options = { skip, timeout: 900_000 };
+t.setTimeout(options.timeout);
+
+await t.test("a stack of 100 services starts", options, async (t) => {
+  const common = { image: "redis:7.2-alpine", restart: "always", stop_grace_period: "1s" };
+  // Each ends unless it finds the store by its name.
+  const worker = { ...common, entrypoint: ["sh", "-ec", "grep -qw db /etc/hosts; exec sleep 3600"] };
+  const workers = Array.from({ length: 99 }, (_, index) => [`order-consumer-${index}`, worker]);
+  const db = { ...common, volumes: ["db:/data"] };
+  const file = { services: { db, ...Object.fromEntries(workers) }, volumes: { db: {} } };
+  const stack = new ProtectedStack(
+    t.testdir({
+      "compose.yml": JSON.stringify(file),
+      node_modules: { faultline: t.fixture("symlink", packageRoot()) },
+    }),
+  );
+  try {
+    await stack.init("--guest ./compose.yml");
+    await stack.compose("build controller");
+    await stack.compose("up -d --wait --wait-timeout 600");
+    await stack.redundant();
+    t.match((await stack.faultline("status")).replaceAll(/\s+/g, " "), "order-consumer-98 running");
+  } finally {
+    await stack.compose("down -v -t 0");
+  }
+});
