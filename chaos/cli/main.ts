@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { watchLauncher } from "../../harness/bed/process/launcher.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
+import { runnerCommandFilter } from "../../reports/support/runner-commands.ts";
 import type { Screen } from "../../reports/support/screen.ts";
 import { runProgram } from "./program.ts";
 import { reportFailure } from "./shared/failure.ts";
@@ -42,8 +43,9 @@ function isOnPath(): boolean {
 /** Drops output to a closed pipe, so that the run still finishes. */
 function writerOf(stream: NodeJS.WriteStream): (text: string) => void {
   stream.on("error", () => undefined);
+  const withoutCommands = runnerCommandFilter();
   return (text) => {
-    stream.write(text);
+    stream.write(withoutCommands(text));
   };
 }
 
@@ -74,6 +76,7 @@ const shell: Shell = {
   packageRoot: root,
   out: writerOf(process.stdout),
   err: writerOf(process.stderr),
+  commandRunner: (text) => void process.stderr.write(text),
   outScreen: screenOf(process.stdout),
   errScreen: screenOf(process.stderr),
   signal: interruption.signal,

@@ -23,9 +23,10 @@ export async function publish(results: RunSummary, output: Output, shell: Shell)
   const { files, json, text } = output;
   shell.out(text ?? (json ? encodeSummary(summary) : renderSummary(summary, shell.outScreen)));
   await writeReports(summary, files);
+  const { commandRunner = shell.err } = shell;
   // GitHub reads commands from both streams, and standard output may be JSON.
   if (files.some(({ name }) => name === "github") && shell.env["GITHUB_ACTIONS"] === "true")
-    shell.err(renderAnnotations(summary, shell.env["GITHUB_WORKSPACE"] ?? shell.cwd));
+    commandRunner(renderAnnotations(summary, shell.env["GITHUB_WORKSPACE"] ?? shell.cwd));
   // Without --reporter, the last line of a single scenario is its run folder; scripts rely on it.
   // A page that is the only report is for a person, who needs one path.
   const isPageOnly = files.length === 2 && files[1]?.name === "html";

@@ -10,6 +10,8 @@ export interface Shell {
   readonly out: (text: string) => void;
   /** For progress and errors. Text ends with `\n`. */
   readonly err: (text: string) => void;
+  /** For commands to a CI runner, which `out` and `err` would escape. Default: `err`. */
+  readonly commandRunner?: (text: string) => void;
   readonly outScreen: Screen;
   readonly errScreen: Screen;
   /** When the command began, by `performance.now`. All its progress lines count from then. */

@@ -7,12 +7,14 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative, resolve, sep } from "node:path";
+import { isatty } from "node:tty";
 import { execa } from "execa";
 import { shortPath, TOOL_FOLDER } from "../../../harness/support/command-line.ts";
 import { managerAt } from "../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { TestCase } from "../../../reports/ci/summary.ts";
 import { plainText } from "../../../reports/support/escape.ts";
+import { runnerCommandFilter } from "../../../reports/support/runner-commands.ts";
 import { OUT_VARIABLE } from "../../run/suite/options.ts";
 import {
   readTestLog,
@@ -74,7 +76,9 @@ export async function runTap(
     [TEST_LOG_VARIABLE]: logFile,
     NODE_OPTIONS: imports.map((url) => `--import=${url}`).join(" "),
   };
-  const shown = isRaw ? ([withoutInternals, "inherit", "pipe"] as const) : "inherit";
+  const shown = isRaw
+    ? ([withoutInternals, withoutCommands, "inherit", "pipe"] as const)
+    : shownOn(1);
   const output = isRaw ? "--reporter=tap" : `--output-file=${raw}`;
   const args = [tap, "--disable-coverage", output, ...files];
   const timer =
@@ -85,7 +89,7 @@ export async function runTap(
     // Clusters that run at once would distort each other's times.
     env: { TAP_JOBS: "1", ...env, ...variables },
     extendEnv: false,
-    stdio: ["inherit", isQuiet ? "pipe" : shown, "inherit"],
+    stdio: ["inherit", isQuiet ? "pipe" : shown, shownOn(2)],
     reject: false,
     cancelSignal: place.signal,
     forceKillAfterDelay: 5_000,
@@ -203,4 +207,14 @@ function describeWait(log: readonly TestLogLine[], cwd: string): string {
 /** Passes on tap's output without the fields that only describe a stack frame or a caught error. */
 function* withoutInternals(line: unknown): Generator<string> {
   if (!INTERNAL_FIELD.test(String(line))) yield String(line);
+}
+
+/** A failed assertion may quote a reply or a log. */
+function* withoutCommands(line: unknown): Generator<string> {
+  yield runnerCommandFilter()(String(line));
+}
+
+/** tap draws its progress only if it has the terminal itself. */
+function shownOn(descriptor: number): "inherit" | readonly [typeof withoutCommands, "inherit"] {
+  return isatty(descriptor) ? "inherit" : [withoutCommands, "inherit"];
 }
