@@ -56,8 +56,9 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     until: (at) => wait(() => waits.until(at)),
     waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
     ...(examine && { examine: (asked) => wait(() => examine(asked)) }),
+    // The first write may be retried for minutes. The teardown stops the clients.
     startWorkload: async (spec, onProgress) =>
-      guarded(await finish(() => rig.startWorkload(spec, onProgress))),
+      guarded(await wait(() => rig.startWorkload(spec, onProgress))),
   };
 }
 
@@ -122,7 +123,8 @@ function throwIfAborted(signal: AbortSignal): void {
   if (signal.aborted) throw new Interrupted("interrupted");
 }
 
-async function untilAborted<T>(begin: () => Promise<T>, signal: AbortSignal): Promise<T> {
+/** Abandons the work, and rejects with `Interrupted`, once the signal is aborted. */
+export async function untilAborted<T>(begin: () => Promise<T>, signal: AbortSignal): Promise<T> {
   throwIfAborted(signal);
   let stop = (): void => undefined;
   const aborted = new Promise<never>((_resolve, reject) => {

@@ -25,7 +25,7 @@ import { atCurrentRate, describeLoad } from "../plan/rate.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import { examineNodes, recordAudit } from "./compare-disks.ts";
 import { GuestLogs } from "./guest-logs.ts";
-import { interruptibleRig } from "./interruptible-rig.ts";
+import { interruptibleRig, untilAborted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { takeBaseline } from "./steps/baseline.ts";
 import { describeHosts } from "./steps/converge.ts";
@@ -62,6 +62,8 @@ export class RunSession {
   readonly rig: Rig;
   /** The same cluster, unaffected by `signal`. */
   readonly unguardedRig: Rig;
+  /** For a long wait that does not go through `rig`. An interruption abandons it. */
+  readonly interruptibly: <T>(begin: () => Promise<T>) => Promise<T>;
   readonly injections: Injections;
   readonly onProgress: OnProgress;
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
@@ -80,6 +82,7 @@ export class RunSession {
     this.record = record;
     this.unguardedRig = rig;
     this.rig = signal === undefined ? rig : interruptibleRig(rig, signal);
+    this.interruptibly = (begin) => (signal === undefined ? begin() : untilAborted(begin, signal));
     this.injections = new Injections(this.rig, {
       faults: options.faults ?? faultsOf(plan.topology),
     });

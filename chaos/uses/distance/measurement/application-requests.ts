@@ -60,7 +60,10 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
   // With this identity, the clients of the failover do not repeat the setup.
   const target = { ...endpoint, deployment: { identity: rig.real ?? rig } };
   const file = requests.open({ clock: rig.clientClock, target, options: workload.options });
-  await file.prove(client.application.startMs, experiment.onStep).finally(() => file.close());
+  const { startMs } = client.application;
+  await session
+    .interruptibly(() => file.prove(startMs, experiment.onStep))
+    .finally(() => file.close());
   const write = sourceOf(file.endpoint(endpoint));
   if (!requests.hasRead()) return { write };
   const writeOnce = async (): Promise<void> => {

@@ -43,7 +43,7 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
   if (request !== undefined) return requestsOf(experiment, request);
   if (workload === undefined) return null;
   const source = workloadSource(rig, spec, workload, experiment.valueBytes);
-  await source.untilServed?.();
+  await source.untilServed?.(experiment.session);
   const steps = [source.setUp];
   const next = () => steps.pop() ?? source.next();
   const trial = new TimedRequests(rig, { ...source, next, rate: undefined, seed: spec.seed });

@@ -14,6 +14,7 @@ import type { Script, Seat } from "../../../../harness/workload/pacing/loops.ts"
 import { workloadOf } from "../../../../harness/workload/registry.ts";
 import { Scripts } from "../../../../harness/workload/scripts.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
+import type { RunSession } from "../../../run/session.ts";
 import { offeredBy, type WorkloadChoice } from "../load/workload.ts";
 import type { Chain } from "./timed.ts";
 
@@ -22,7 +23,7 @@ export interface RequestSource {
   /** A client at the standby's site. Only a workload has one. */
   readonly otherSeat?: Seat;
   /** @throws HarnessError with the exchange of a request that does not work */
-  untilServed?(): Promise<void>;
+  untilServed?(session: Pick<RunSession, "interruptibly">): Promise<void>;
   /** To perform once, before the requests. */
   readonly setUp: Chain;
   next(): Chain;
@@ -65,7 +66,8 @@ export function workloadSource(
       return { recorder, dial: () => http.dial({ timeoutMs: TIMEOUT_MS }) };
     };
     return {
-      untilServed: async () => file?.prove(SERVED_WITHIN_MS).finally(() => file.close()),
+      untilServed: ({ interruptibly }) =>
+        interruptibly(async () => file?.prove(SERVED_WITHIN_MS)).finally(() => file?.close()),
       seat: seatAt(endpoint),
       otherSeat: seatAt(atOtherSite),
       setUp: { choices: [] },
