@@ -17,7 +17,7 @@ import { loadGuest } from "../../harness/guests/registry.ts";
 import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Address } from "../../harness/rig/connection.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
-import { addSecretPattern } from "../../harness/support/secrets.ts";
+import { addSecretPattern, onSecret } from "../../harness/support/secrets.ts";
 import { loadWorkload } from "../../harness/workload/registry.ts";
 import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/syntax/inputs.ts";
 import { invariant } from "../../node/core/invariant.ts";
@@ -168,4 +168,5 @@ const calls: WorkerCalls<PointJob, PointResult> = {
 };
 
 const caller = connectRpc<CallerCalls, typeof calls>(calls, process.stdin, process.stdout);
+onSecret((pattern) => void caller.addSecret(pattern));
 process.stdin.on("end", () => process.exit(0));

@@ -13,6 +13,7 @@ import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { encodeError, HarnessError } from "../../harness/support/errors.ts";
 import { type MachineReading, type MachineWatch, stallsIn } from "../../harness/support/machine.ts";
+import { hasSecrets, hideSecretsInJson } from "../../harness/support/secrets.ts";
 import {
   type Circumstances,
   contendedShare,
@@ -46,6 +47,15 @@ export interface EndedRun extends Pick<VerdictDocument, "commit" | "replay"> {
 }
 
 export function conclude(run: EndedRun): VerdictDocument {
+  const verdict = verdictOf(run);
+  // Every report is made from it, and an event may quote a token that was not yet known.
+  if (!hasSecrets()) return verdict;
+  const json = JSON.stringify(verdict);
+  const hidden = hideSecretsInJson(json);
+  return hidden === json ? verdict : (JSON.parse(hidden) as VerdictDocument);
+}
+
+function verdictOf(run: EndedRun): VerdictDocument {
   const { plan, record, rig, commit, replay } = run;
   const history = historyOf(rig, record);
   const failure = run.failure ?? history.failure;

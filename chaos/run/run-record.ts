@@ -3,16 +3,17 @@
  * before the run, `follow` the cluster's events, and `close` it with the verdict.
  */
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { isNative } from "../../harness/guests/guest.ts";
 import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
+import { sweepAtExit, sweepSecrets } from "../../harness/record/secret-sweep.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
-import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
+import { hasSecrets } from "../../harness/support/secrets.ts";
 import type { Plan } from "../plan/plan.ts";
 import { setupOf } from "./judge-run.ts";
 
@@ -47,7 +48,8 @@ export function openRunRecord(options: RecordOptions & { readonly root: string }
     close(verdict, facts) {
       record.close(verdict, facts);
       // A native guest's disks are sparse, but an upload or a copy reads all 16 GiB of each.
-      if (verdict.verdict === "pass" && isNative(guestOf(plan.topology)))
+      // They may also hold a password or a token, which cannot be hidden there.
+      if ((verdict.verdict === "pass" || hasSecrets()) && isNative(guestOf(plan.topology)))
         rmSync(join(record.folder, "disks"), { recursive: true, force: true });
     },
   };
@@ -70,6 +72,7 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
     write(RUN_FILES.plan, current);
     write(RUN_FILES.setup, setupOf(current));
   };
+  sweepAtExit(folder);
   writePlan(plan);
   write(RUN_FILES.environment, facts);
   const writer = openEvents(join(folder, RUN_FILES.events));
@@ -84,20 +87,11 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
     close(verdict, more) {
       copied.close();
       writer.close();
-      if (hasSecrets()) hideSecretsInLogs(folder);
       write(RUN_FILES.environment, { ...facts, ...more });
       write(RUN_FILES.verdict, verdict);
+      sweepSecrets(folder);
     },
   };
-}
-
-/** An application may log the password or token that a workload sent it. */
-function hideSecretsInLogs(folder: string): void {
-  for (const name of readdirSync(folder).filter((file) => /\.(log|stderr)$/.test(file))) {
-    const text = readFileSync(join(folder, name), "utf8");
-    const hidden = hideSecrets(text);
-    if (hidden !== text) writeFileSync(join(folder, name), hidden);
-  }
 }
 
 /** A record that writes no files, for simulated runs, which keep the history in memory. */

@@ -2,7 +2,7 @@
 import { chownSync, existsSync, renameSync, statSync, watchFile, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { readSecrets } from "../../node/native/secrets.ts";
-import { addSecretPattern, sharedSecrets } from "./secrets.ts";
+import { addSecretPattern, hasSecrets, onSecret, sharedSecrets } from "./secrets.ts";
 
 const WATCH_EVERY_MS = 250;
 
@@ -15,23 +15,29 @@ export function writeSecrets(file: string): void {
   renameSync(partial, file);
 }
 
+/** Writes the file now and with each new secret, for as long as its folder exists. */
+export function keepSecretsIn(file: string): void {
+  if (hasSecrets()) writeSecrets(file);
+  const stop = onSecret(() => {
+    if (!existsSync(dirname(file))) return stop();
+    try {
+      writeSecrets(file);
+    } catch {
+      // A full disk must not stop the cluster.
+      process.stderr.write(`The hosts cannot hide the new secrets: ${file} is not writable.\n`);
+    }
+  });
+}
+
 /**
- * Learns the secrets in `source`, if it exists, and passes them on with this process's own. It does
- * so again after each change, since a new password restarts the hosts and not their controller.
+ * Learns the secrets in `source`, if it exists. It does so again after each change, since a new
+ * password restarts the hosts and not their controller.
  */
-export function relaySecrets(source: string, target: string): void {
+export function relaySecrets(source: string): void {
   if (!existsSync(source)) return;
   const relay = (): void => {
     for (const pattern of readSecrets(source)) addSecretPattern(pattern);
-    writeSecrets(target);
   };
-  watchFile(source, { persistent: false, interval: WATCH_EVERY_MS }, () => {
-    try {
-      relay();
-    } catch {
-      // A full disk must not stop the cluster.
-      process.stderr.write(`The hosts cannot hide the new secrets: ${target} is not writable.\n`);
-    }
-  });
+  watchFile(source, { persistent: false, interval: WATCH_EVERY_MS }, relay);
   relay();
 }

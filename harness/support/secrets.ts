@@ -14,7 +14,13 @@ const UNMISTAKABLE = 8;
 const ESCAPED = String.raw`\+|(?:\\u[\da-f]{4}){1,2}|\\.|(?:%[\da-f]{2}){1,4}|&#?\w{1,8};`;
 /** A longer value is found by its start, since a regular expression has a limited size. */
 const PATTERN_LENGTH_MAX = 200;
+/** A word, a number, or a word with a number, such as `host2`. */
+const WORD = /^([A-Z]?[a-z]{1,14}|[A-Z]{1,14})?\d{0,15}$/;
+const JSON_STRING = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/g;
+/** Text after which a word is a password. */
+export const BEFORE_PASSWORD = String.raw`(?<=://[^\s/:@]*:|(?:[Pp]ass|PASS|[Pp]wd|PWD|[Ss]ecret|SECRET)\w*\\?["']?[=:] ?\\?["']?)`;
 
+const listeners = new Set<(pattern: SecretPattern) => void>();
 const values = new Set<string>();
 /** By their source. */
 const patterns = new Map<string, RegExp>();
@@ -41,10 +47,28 @@ export function addSecret(secret: string): void {
   }
 }
 
+/** For a password that is also a name, such as its user's. Hiding the name would reveal it. */
+export function addNamesakeSecret(secret: string): void {
+  const literal = literalPattern(secret);
+  const source = String.raw`(?=${literal})${BEFORE_PASSWORD}${literal}(?![A-Za-z\d])`;
+  addSecretPattern({ source, flags: "g" });
+}
+
 /** @param isShared false for a secret that must not leave this process */
 export function addSecretPattern({ source, flags }: SecretPattern, isShared = true): void {
   patterns.set(source, new RegExp(source, flags));
-  if (isShared) sharedPatterns.set(source, { source, flags });
+  if (!isShared || sharedPatterns.has(source)) return;
+  sharedPatterns.set(source, { source, flags });
+  for (const listener of listeners) listener({ source, flags });
+}
+
+/**
+ * Passes each further secret on at once, since this process may be stopped at any time.
+ * @returns a function that ends the calls
+ */
+export function onSecret(listener: (pattern: SecretPattern) => void): () => void {
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
 }
 
 /** For the processes that read the system's text: the controller, the clients and the hosts. */
@@ -58,6 +82,30 @@ export function hasSecrets(): boolean {
 
 export function hideSecrets(text: string): string {
   return hideMatches(text, [...patterns.values()]);
+}
+
+/**
+ * Hides secrets in the strings of JSON text. It keeps those that are wording: the user typed them,
+ * so they were hidden as text entered, and here they may be a record's own value, such as `local`.
+ */
+export function hideSecretsInJson(json: string): string {
+  const all = [...patterns.values()];
+  if (hideMatches(json, all, isWording) === json) return json;
+  return json.replace(JSON_STRING, (token) => {
+    const hidden = hideMatches(token, all, isWording);
+    if (hidden === token) return token;
+    try {
+      // A match in the escaped text may start or end inside an escape.
+      return JSON.stringify(hideMatches(JSON.parse(token) as string, all, isWording));
+    } catch {
+      return hidden;
+    }
+  });
+}
+
+/** Whether a text consists of words and numbers, unlike a generated token. */
+export function isWording(text: string): boolean {
+  return text.split(/[^A-Za-z\d]+/).every((word) => WORD.test(word));
 }
 
 export function literalPattern(text: string): string {

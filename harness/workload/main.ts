@@ -11,6 +11,7 @@
  * - `{"ready":true}` once the application in the VM has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"probeStatus":status}` before `ready`, and when it changes
+ * - `{"secret":pattern}` as soon as it learns of one, also before `ready`
  * - `{"drained":true}` after `drain`, once no operation is in flight or the deadline has passed
  * - `{"finishing":true}` every second from `finish` on
  * - `{"progress":line}` while a request file waits for its application, and during a long read-back
@@ -32,7 +33,7 @@ import { HISTORY_SCHEMA } from "../record/schemas.ts";
 import { openHistory } from "../record/writer.ts";
 import { LONE_COMMANDS } from "../rig/client.ts";
 import { HarnessError } from "../support/errors.ts";
-import { addSecretPattern, hideSecrets, sharedSecrets } from "../support/secrets.ts";
+import { addSecretPattern, hideSecrets, onSecret } from "../support/secrets.ts";
 import { VALUE_BYTES } from "./builtin/generator.ts";
 import { guestEndpoint, KV_CLIENT } from "./clients/guest-endpoint.ts";
 import type { GuestClient } from "./contract.ts";
@@ -135,11 +136,8 @@ function tell(document: unknown, then: () => void = () => undefined): void {
 }
 
 function tellCounts(load: RunningLoad): NodeJS.Timeout {
-  const told = { inFlightWrites: -1, probeReplies: 0, probeStatus: "", secrets: 0 };
+  const told = { inFlightWrites: -1, probeReplies: 0, probeStatus: "" };
   const tellStatus = (): void => {
-    // The harness quotes logs, which may repeat a token that only the clients have seen.
-    for (const secret of sharedSecrets().slice(told.secrets)) tell({ secret });
-    told.secrets = sharedSecrets().length;
     const probeStatus = load.probeStatus();
     const text = JSON.stringify(probeStatus);
     if (text !== told.probeStatus) tell({ probeStatus });
@@ -193,6 +191,8 @@ async function startLoad(
 async function main(): Promise<void> {
   const file = fileFromArguments();
   for (const pattern of readSecrets(file.secretsFile)) addSecretPattern(pattern);
+  // The harness saves and quotes logs, which may repeat a token that only the clients have seen.
+  onSecret((secret) => tell({ secret }));
   const now = (): number => Number(process.hrtime.bigint() / 1_000n) - file.runStartUs;
   const history = openHistory(file.historyFile);
   const { scenario, seed } = file;

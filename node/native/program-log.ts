@@ -3,7 +3,7 @@
  * `add`, which appends it to a file and keeps what could explain a failure.
  */
 import { appendFileSync, renameSync, statSync } from "node:fs";
-import { hideMatches } from "./secrets.ts";
+import { followSecrets, hideMatches } from "./secrets.ts";
 
 /** The tail must fit into a one-line error message. */
 const LINES_KEPT = 3;
@@ -28,13 +28,13 @@ export class ProgramLog {
   isOutOfMemory = false;
   isProcessorRefused = false;
   readonly #file: string;
-  readonly #secrets: readonly RegExp[];
+  readonly #secrets: () => readonly RegExp[];
   readonly #last: string[] = [];
   /** Bytes appended since the file's size was last checked. The first line causes a check. */
   #uncheckedBytes = FILE_BYTES_MAX;
 
-  constructor(file: string, secrets: readonly RegExp[] = []) {
-    this.#secrets = secrets;
+  constructor(file: string, secretsFile?: string) {
+    this.#secrets = followSecrets(secretsFile);
     this.#file = file;
   }
 
@@ -57,7 +57,7 @@ export class ProgramLog {
   }
 
   add(output: string): void {
-    const line = hideMatches(output, this.#secrets);
+    const line = hideMatches(output, this.#secrets());
     this.isVolumeFull ||= FULL.test(output);
     this.isOutOfMemory ||= NO_MEMORY.test(output);
     this.isProcessorRefused ||= OLD_PROCESSOR.test(output);

@@ -2,7 +2,7 @@
  * The patterns of a user's secrets, as the harness passes them to its processes. Each process hides
  * them as text enters, because no pattern matches a secret that has been cut.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 
 export const HIDDEN = "[secret]";
 
@@ -16,11 +16,31 @@ export function readSecrets(file: string | undefined): readonly RegExp[] {
   return patterns.map(({ source, flags }) => new RegExp(source, flags));
 }
 
+/** Adds the file's new patterns whenever it has changed, as it does when a login returns a token. */
+export function followSecrets(file: string | undefined): () => readonly RegExp[] {
+  if (file === undefined) return () => [];
+  const patterns = new Map<string, RegExp>();
+  let seen = "";
+  return () => {
+    const stat = statSync(file, { throwIfNoEntry: false });
+    const version = `${stat?.mtimeMs} ${stat?.size}`;
+    if (version !== seen)
+      for (const pattern of readSecrets(file)) patterns.set(pattern.source, pattern);
+    seen = version;
+    return [...patterns.values()];
+  };
+}
+
 /** Every pattern sees the original text, since one secret may overlap another, or `HIDDEN`. */
-export function hideMatches(text: string, patterns: readonly RegExp[]): string {
+export function hideMatches(
+  text: string,
+  patterns: readonly RegExp[],
+  isKept: (match: string) => boolean = () => false,
+): string {
   if (patterns.length === 0) return text;
   const matches = [/\[secret\]/g, ...patterns]
     .flatMap((pattern) => [...text.matchAll(pattern)])
+    .filter(([match]) => !isKept(match))
     .sort((left, right) => left.index - right.index);
   let shown = "";
   let end = 0;

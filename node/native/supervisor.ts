@@ -8,7 +8,6 @@ import type { Shutdown } from "../block/qemu-monitor.ts";
 import { invariant } from "../core/invariant.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
-import { readSecrets } from "./secrets.ts";
 import { StartProgress } from "./start-progress.ts";
 
 export type Report = (what: string, fields: Readonly<Record<string, unknown>>) => void;
@@ -77,7 +76,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    this.#log = new ProgramLog(options.file.logFile, readSecrets(options.file.secretsFile));
+    this.#log = new ProgramLog(options.file.logFile, options.file.secretsFile);
   }
 
   get phase(): Phase {

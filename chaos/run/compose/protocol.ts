@@ -79,6 +79,8 @@ export interface Update {
 
 export interface CallerCalls<PointResult = unknown> {
   progress(line: string): void;
+  /** A secret that the worker has learned. The caller saves the logs of the application. */
+  addSecret(pattern: SecretPattern): void;
   /** Starts the application, if there are requests, once the protected service serves. */
   startApplication(): Promise<FieldsOf<"application"> | null>;
   /** Returns whether the condition that the caller waits for now holds. */

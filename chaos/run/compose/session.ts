@@ -15,9 +15,10 @@ import { connectRpc } from "../../../harness/bed/compose/rpc.ts";
 import { CONTROLLER } from "../../../harness/bed/compose/run-file.ts";
 import { startTimeoutIn } from "../../../harness/bed/process/start-timeout.ts";
 import { acceleratorSettingIn } from "../../../harness/guests/image/accelerator.ts";
+import { sweepSecrets } from "../../../harness/record/secret-sweep.ts";
 import type { ClientAddress, ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
-import { sharedSecrets } from "../../../harness/support/secrets.ts";
+import { addSecretPattern, sharedSecrets } from "../../../harness/support/secrets.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { watchExits } from "./cluster-containers.ts";
@@ -70,7 +71,7 @@ export async function startSession<Job = never, Result = unknown>(
     return around ?? null;
   };
   const worker: Session<WorkerCalls<Job, Result>>["worker"] = connectRpc(
-    { progress, update, answer, startApplication },
+    { progress, update, answer, startApplication, addSecret: addSecretPattern },
     child.stdout,
     child.stdin,
   );
@@ -80,6 +81,7 @@ export async function startSession<Job = never, Result = unknown>(
     worker.$close(new HarnessError("COMPOSE_FAILED", why, { hint }));
   });
   const interrupt = (): void => void worker.interrupt().catch(() => undefined);
+  if (signal?.aborted) interrupt();
   signal?.addEventListener("abort", interrupt);
   const session: Session<WorkerCalls<Job, Result>> = {
     worker,
@@ -156,8 +158,8 @@ async function saveRecord(
     const logs = await project.compose(file, "--profile=*", "logs", "--no-color").catch(messageOf);
     writeFileSync(join(folder, "compose.log"), `${redact(logs)}\n`);
   }
-  if (worker.$closed) return;
-  unpackFiles(await worker.record(), folder);
+  if (!worker.$closed) unpackFiles(await worker.record(), folder);
+  sweepSecrets(folder);
 }
 
 async function removeProject(

@@ -13,6 +13,7 @@ import { requirePosix } from "../../../harness/bed/local/requirements.ts";
 import { configuredGuestOf } from "../../../harness/guests/registry.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
+import { sweepAtExit } from "../../../harness/record/secret-sweep.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { type ClusterSpec, isReal, type RealRig, type Rig } from "../../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
@@ -190,6 +191,7 @@ async function runCluster(
   const spec = { ...specOf(options, seed), ...stored };
   const scenario = `up/${name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
+  sweepAtExit(runDir);
   const bed = { runDir, scenario, env, signal, isKept: true, mayBreakDisks: true, onProgress };
   const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
   const starting = startSystem(controller ? "compose" : "local", spec, {

@@ -7,7 +7,7 @@
 import { dirname, resolve } from "node:path";
 import { unescape as decoded } from "node:querystring";
 import { hideMatches } from "../../../node/native/secrets.ts";
-import { addSecretPattern, literalPattern } from "../../support/secrets.ts";
+import { addSecretPattern, BEFORE_PASSWORD, literalPattern } from "../../support/secrets.ts";
 import type { Config, Env, ServiceConfig } from "./deployment.ts";
 import { contentOf, type Given, sourcesOf, type Variable } from "./sources.ts";
 
@@ -29,6 +29,9 @@ const SETTING_NAME = new RegExp(
     serializer service`)}s?$|^(old)?pwd$`,
   "i",
 );
+/** A variable that holds the name of a user or a database. */
+const ACCOUNT_NAME = /(^|[_.-]|^PG)(user(_?name)?|db(_?name)?|database(_?name)?)$/i;
+const ACCOUNT_IN_URL = /:\/\/([^\s/:@]*):\S+@[^\s/]*(?:\/([\w-]+))?/;
 /** Logs are full of these words, so hiding one would also reveal it. */
 const COMMON = new RegExp(
   `^${anyOf("true false yes off none null password pass secret token admin root user test")}$`,
@@ -49,8 +52,6 @@ const PASSWORDS = [
 /** `name=value`, `"name": "value"` and `--name value`, inside a longer value. */
 const PAIR =
   /(?<![\w.-])(?=(?:(--[\w-]+) +(?!-)|([\w.-]+)["']?(?:=|: |:(?=")) *)(?:Bearer |Basic )?(?:"([^"]*)"|'([^']*)'|([^\s"';&,]+)))/g;
-/** Text after which a word is a password. */
-const BEFORE_PASSWORD = String.raw`(?<=://[^\s/:@]*:|(?:[Pp]ass|PASS|[Ss]ecret|SECRET)\w*["']?[=:] ?["']?)`;
 /** An escape, a colour code or the flag `-p` ends a word too. */
 const WORD_START = String.raw`(?:(?<![A-Za-z\d])|(?<=%[\dA-F]{2}|\\[nrt]|\[[\d;]*m|(?<!\w)-[ap]))`;
 const WORD_END = String.raw`(?![A-Za-z\d])`;
@@ -108,11 +109,7 @@ function patternsOf(
   const secrets = variables.flatMap(([name, value]) =>
     secretsIn(name, value?.trim() ?? "", source),
   );
-  const names = Object.entries(config?.services ?? {}).flatMap(([name, { image = "" }]) => [
-    name,
-    image,
-    ...image.split(/[/:]/),
-  ]);
+  const names = namesIn(config);
   const forms = secrets
     .filter(({ length }) => length >= LENGTH_MIN)
     .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), encoded(secret)]);
@@ -120,6 +117,17 @@ function patternsOf(
     .sort((left, right) => right.length - left.length)
     .map((secret) => patternOf(secret, COMMON.test(secret) || names.includes(secret), paths));
   return patterns.length === 0 ? [] : [new RegExp(patterns.join("|"), "g")];
+}
+
+/** Of the services, images, users and databases. Hiding such a name would reveal the password. */
+function namesIn(config: Settings | undefined): readonly string[] {
+  const services = Object.entries(config?.services ?? {});
+  return [
+    ...services.flatMap(([name, { image = "" }]) => [name, image, ...image.split(/[/:]/)]),
+    ...variablesOf(config).flatMap(([name, value]) =>
+      ACCOUNT_NAME.test(name) ? (value ?? []) : (ACCOUNT_IN_URL.exec(value ?? "")?.slice(1) ?? []),
+    ),
+  ];
 }
 
 /** @param source the text of the files that use the variable */

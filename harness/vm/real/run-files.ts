@@ -15,8 +15,7 @@ import { vmName } from "../../record/by-vm.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";
-import { hasSecrets } from "../../support/secrets.ts";
-import { relaySecrets, writeSecrets } from "../../support/secrets-file.ts";
+import { keepSecretsIn, relaySecrets } from "../../support/secrets-file.ts";
 import { guestRouteOf } from "./guest-route.ts";
 import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
 import { claimForGuest } from "./stored-guest.ts";
@@ -93,8 +92,8 @@ export function writeRunFiles(
   try {
     mkdirSync(privateDir, { recursive: true, mode: OWNER_ONLY_FOLDER });
     writeFileSync(secretFile, secret, { mode: OWNER_ONLY });
-    if (hasSecrets()) writeSecrets(secretsFile);
-    if (platform.projectSecrets !== undefined) relaySecrets(platform.projectSecrets, secretsFile);
+    if (platform.projectSecrets !== undefined) relaySecrets(platform.projectSecrets);
+    keepSecretsIn(secretsFile);
     for (const [name, content] of files) {
       const replace = (key: string, value: unknown): unknown =>
         key === "address" && typeof value === "string"

@@ -8,7 +8,11 @@ import {
 } from "../../../harness/guests/compose/manifest/written-secrets.ts";
 import { secretInputsOf } from "../../../harness/guests/compose/project/secret-inputs.ts";
 import { hideSecrets } from "../../../harness/support/secrets.ts";
-import { relaySecrets, writeSecrets } from "../../../harness/support/secrets-file.ts";
+import {
+  keepSecretsIn,
+  relaySecrets,
+  writeSecrets,
+} from "../../../harness/support/secrets-file.ts";
 import { hideMatches, readSecrets } from "../../../node/native/secrets.ts";
 import { waitFor } from "../../support/command.ts";
 
@@ -95,7 +99,8 @@ await t.test("a running controller passes on a new password, and keeps the old",
   const change = (word: string): void =>
     writeFileSync(source, JSON.stringify([{ source: word, flags: "g" }]));
   change("first-1");
-  relaySecrets(source, target);
+  relaySecrets(source);
+  keepSecretsIn(target);
   // The relay would write into the folder while tap removes it.
   t.teardown(() => unwatchFile(source));
   t.equal(onHost(), "[secret] second-2");

@@ -4,13 +4,12 @@
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addSecret, HIDDEN } from "../../../support/secrets.ts";
+import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import { isSecretName } from "../syntax/credentials.ts";
 import { objectionTo } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
-import { jsonOf, mapLeaves } from "../syntax/json.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts";
 import { type Read, type Request, renderMessage } from "../syntax/request.ts";
@@ -18,6 +17,7 @@ import { drawValues, type Part, type Reference, render, type Values } from "../s
 import { Cookies } from "./cookies.ts";
 import { addToLog, type Exchange } from "./exchange.ts";
 import { idsIn, nextId } from "./ids.ts";
+import { hideIssuedSecrets } from "./issued-secrets.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
@@ -53,8 +53,6 @@ interface Session {
 
 /** An application may lock an account that logs in too often. */
 const LOGIN_EVERY_MS = 500;
-/** In a reply to the setup, a shorter value that no request uses is a word or a count. */
-const SECRET_LENGTH_MIN = 8;
 
 export class Application {
   readonly file: RequestFile;
@@ -261,9 +259,7 @@ export class Application {
 
   async #sendStep(via: Sender, request: Request, { jar, values }: Session): Promise<Exchange> {
     const exchange = await this.#exchange({ via, request, jar }, this.setupRecord.id, values);
-    for (const value of exchange.picked.values()) addSecret(value.trim());
-    const json = exchange.failure === null && exchange.reply ? jsonOf(exchange.reply) : undefined;
-    mapLeaves(json, (leaf) => leaf.length >= SECRET_LENGTH_MIN && addSecret(leaf));
+    hideIssuedSecrets(exchange, [...this.file.setup, ...this.file.writes, ...this.file.reads]);
     return exchange;
   }
 

@@ -2,7 +2,7 @@
  * The cookie jar of one login session of a `.http` request file. The cookie library is loaded only
  * when a reply sets a cookie, since most runs have none.
  */
-import type { CookieJar } from "tough-cookie";
+import type { Cookie, CookieJar } from "tough-cookie";
 
 export class Cookies {
   #jar: CookieJar | undefined;
@@ -14,9 +14,9 @@ export class Cookies {
 
   /**
    * @param lines the headers `Set-Cookie` of a reply
-   * @returns the values that they set
+   * @returns the cookies that they set
    */
-  async store(lines: readonly string[], site: URL): Promise<readonly string[]> {
+  async store(lines: readonly string[], site: URL): Promise<readonly Cookie[]> {
     if (lines.length === 0) return [];
     const library = await import("tough-cookie");
     this.#jar ??= new library.CookieJar();
@@ -27,7 +27,7 @@ export class Cookies {
         cookie.domain = null;
       this.#jar.setCookieSync(cookie, site.href, { ignoreError: true });
     }
-    return cookies.map(({ value }) => value);
+    return cookies;
   }
 
   copy(): Cookies {

@@ -2,12 +2,12 @@
  * Sends one request of a user's `.http` file as an editor's HTTP client would, with cookies and
  * redirects. `UserAgent.send` contacts only the hosts that the file names.
  */
-import { addSecret } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "../syntax/request.ts";
 import { render } from "../syntax/variables.ts";
 import type { Cookies } from "./cookies.ts";
+import { hideIssuedCookie } from "./issued-secrets.ts";
 
 const REDIRECTS_MAX = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
@@ -90,8 +90,9 @@ export class UserAgent {
     const headers = { ...message.headers, ...(cookie === "" ? {} : { cookie }) };
     const reply = await via.send({ ...message, url, headers });
     if ("error" in reply) return reply;
-    const values = await jar.store(reply.headers["set-cookie"] ?? [], site);
-    if (this.#file.setup.includes(request)) for (const value of values) addSecret(value);
+    const stored = await jar.store(reply.headers["set-cookie"] ?? [], site);
+    if (this.#file.setup.includes(request))
+      for (const { key, value } of stored) hideIssuedCookie(key, value);
     return reply;
   }
 }

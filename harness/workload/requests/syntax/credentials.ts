@@ -12,6 +12,7 @@ const VARYING = "\0";
 /** A plain `key` is usually a record's name, and `author` is no login. */
 const SECRET_NAME =
   /pass(word|wd|phrase|code)?$|pwd|secret|token|credential|(api|access|private)[-_]?key|auth(orization)?$|signature|session/i;
+const USER_NAME = /(user([-_]?name)?|login|^log|^name|^db|database)\]?$/i;
 /** `name=value` of a query or a form, `"name": "value"` of JSON or GraphQL, and `<name>value`. */
 const FIELDS = [
   /(?<![\w.[\]-])([\w.[\]-]+)=([^&\s]+)/g,
@@ -38,6 +39,18 @@ export function credentialsIn({ url, headers, body }: Request): readonly string[
   ].flat();
   const constant = found.filter((value) => !value.includes(VARYING) && !COMMON.test(value));
   return [...new Set(constant.flatMap((value) => [value, decoded(value.replaceAll("+", " "))]))];
+}
+
+/** The users and hosts that a request names. A password may equal one of them. */
+export function namesIn({ url, headers, body }: Request): readonly string[] {
+  const address = textOf(url);
+  const texts = [address, textOf(body)];
+  const fields = FIELDS.flatMap((pattern) => texts.flatMap((text) => [...text.matchAll(pattern)]));
+  return [
+    ...fields.flatMap(([, name = "", value = ""]) => (USER_NAME.test(name) ? value : [])),
+    ...(/\/\/(?:([^/:@]*):[^/@]+@)?([^/:]+)/.exec(address)?.slice(1) ?? []),
+    ...headers.flatMap(([, value]) => /^basic +([^ :]+)[ :]/i.exec(textOf(value))?.[1] ?? []),
+  ];
 }
 
 export function isSecretName(name: string): boolean {

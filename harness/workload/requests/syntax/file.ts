@@ -8,9 +8,9 @@ import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addSecret } from "../../../support/secrets.ts";
+import { addNamesakeSecret, addSecret } from "../../../support/secrets.ts";
 import { allowancesOf, allowLinesOf } from "./allowances.ts";
-import { credentialsIn } from "./credentials.ts";
+import { credentialsIn, namesIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { parseExpectation } from "./expectations.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
@@ -159,12 +159,17 @@ function refuseIdleRetry(sent: readonly Request[], retried: readonly Request[]):
 }
 
 function hideSecretsOf(sent: readonly Request[], origins: readonly Origin[]): void {
+  const credentials = sent.flatMap(credentialsIn);
+  const names = sent.flatMap(namesIn);
+  const namesakes = credentials.filter((credential) => names.includes(credential));
+  const hide = (secret: string): void =>
+    namesakes.includes(secret) ? addNamesakeSecret(secret) : addSecret(secret);
   for (const part of sent.flatMap(({ parts }) => parts)) {
     // Records name the services, so an address is no secret.
     if (part.from === "environment" && !origins.some((origin) => origin.text.includes(part.text)))
-      addSecret(part.text);
+      hide(part.text);
   }
-  for (const credential of sent.flatMap(credentialsIn)) addSecret(credential);
+  for (const credential of credentials) hide(credential);
 }
 
 /** A request that creates something for the write may be meant as the write's first step. */
