@@ -40,7 +40,7 @@ COPY --from=build /app/package.json /app/LICENSE /app/
 COPY --from=build /app/node_modules /app/node_modules
 COPY --from=build /app/dist /app/dist
 # New volumes take their owner from these folders.
-RUN printf '#!/bin/sh\nexec node /app/dist/bin/harness/cli.js "$@"\n' > /usr/local/bin/faultline \
+RUN printf '#!/bin/sh\nexec node -- /app/dist/bin/harness/cli.js "$@"\n' > /usr/local/bin/faultline \
  && printf '#!/bin/sh\nexec node /app/dist/bin/compose-agent.js "$@"\n' > /usr/local/bin/faultline-agent \
  && chmod 755 /usr/local/bin/faultline /usr/local/bin/faultline-agent \
  && install /app/dist/harness/guests/compose/scripts/enter.sh /usr/local/bin/in-member \

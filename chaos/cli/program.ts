@@ -115,7 +115,7 @@ export function buildProgram(
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);
   addCompletion(program, shell);
-  addSystemOptions(program);
+  addSystemOptions(program, shell.cwd);
   // After the hook that adds the flags of `fault`.
   program.hook("preSubcommand", (_program, command) => {
     refuseSecondValues(command);

@@ -3,6 +3,8 @@
  * values into `--system` before the command runs.
  */
 
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { joinSystem, type SystemParts } from "../../../harness/support/system-flags.ts";
@@ -15,7 +17,7 @@ const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrin
  * The flags that qualify `--system`, on every command that can load a compose file.
  * Call after adding all commands. Their actions get both flags as part of `system`.
  */
-export function addSystemOptions(program: Command): void {
+export function addSystemOptions(program: Command, cwd: string): void {
   for (const command of program.commands.filter((command) => COMMANDS.includes(command.name()))) {
     command
       .option(
@@ -24,12 +26,22 @@ export function addSystemOptions(program: Command): void {
         addText,
       )
       .option("--without <services>", "compose file: leave these services out; repeatable", addText)
-      .hook("preAction", qualifySystem);
+      .hook("preAction", (called) => qualifySystem(called, cwd));
   }
 }
 
+/**
+ * Node takes the flag for its own even after the program's name, and exits first unless it was
+ * started as `node --`. A shebang line cannot ask for that: BusyBox has no `env -S`, Windows no `sh`.
+ */
+function requireEnvFiles(paths: readonly string[], cwd: string): void {
+  const missing = paths.find((path) => !existsSync(resolve(cwd, path)));
+  if (missing !== undefined)
+    throw new UsageError(`--env-file ${missing} does not exist`, "Check the path.");
+}
+
 /** @throws UsageError for a flag that the system cannot honour */
-async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
+async function qualifySystem(command: CommandUnknownOpts, cwd: string): Promise<void> {
   const given = command.opts() as Partial<SystemParts> & SystemFlags;
   const { system, envFile, without } = given;
   const isQualified = (envFile ?? without) !== undefined;
@@ -52,6 +64,7 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
       given.guest === undefined ? "Add --system ./docker-compose.yml." : `Leave ${flag} out.`;
     throw new UsageError(`${flag} is for a compose file`, hint);
   }
+  requireEnvFiles(envFile ?? [], cwd);
   const services = without?.flatMap((list) => list.split(",").map((service) => service.trim()));
   command.setOptionValue("system", joinSystem({ files: system, envFile, without: services }));
   for (const name of ["envFile", "without"]) command.setOptionValue(name, undefined);

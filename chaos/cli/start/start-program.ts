@@ -57,7 +57,7 @@ function addInit(program: Command, shell: Shell): void {
     )
     .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")
     .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
-    .option(SITE[0], "with --guest: move the application to site b: b=all", SITE[2])
+    .option(SITE[0], "with --guest: move the application to site b: b=all; repeatable", SITE[2])
     .option("--verbose", "print every note, and a tour of the live cluster")
     .action(async (folder, flags) => {
       const { system, guest, option, workload, site, level } = flags;

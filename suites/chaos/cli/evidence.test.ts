@@ -20,6 +20,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
+import { checkCommand } from "../../../chaos/cli/inspect/check-command.ts";
 import { openDiskFile } from "../../../harness/check/disk/disk-image.ts";
 import {
   buildDisk,
@@ -30,7 +31,7 @@ import {
 import { storedPath } from "../../harness/quick/check/stored.ts";
 import { fullSizeTest } from "../../support/size.ts";
 import { checkerRows } from "../../tools/bench/checker.ts";
-import { commandHere, type Ended } from "./here.ts";
+import { commandHere, type Ended, inShell } from "./here.ts";
 
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-evidence-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
@@ -112,9 +113,11 @@ await t.test(
   "what cannot be decided is unknown and named, what is no history is refused",
   async (t) => {
     const slow = storedPath("linearizability/bad-only-the-search-sees.ndjson");
-    const { status, out } = await faultline("check", slow, "--time-limit", "1ms");
+    const { status, out } = await inShell(cwd, (shell) =>
+      checkCommand([slow], { budgetMs: 0, json: false }, shell),
+    );
     t.equal(status, 2);
-    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 1 ms for all keys ran out/);
+    t.match(out.replace(/\s+/g, " "), /key "x": the budget of 0 ms for all keys ran out/);
     writeFileSync(join(cwd, "empty.ndjson"), "");
     writeFileSync(
       join(cwd, "bad.ndjson"),

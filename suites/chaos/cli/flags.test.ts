@@ -70,6 +70,11 @@ await t.test("exactly the flags whose help says so are repeatable", async (t) =>
   });
 });
 
+await t.test("a missing --env-file is a usage error", async (t) => {
+  const line = "run --system compose.yml --env-file absent.env".split(" ");
+  t.match(await commandHere(".", ...line), { status: 4, err: "absent.env does not exist" });
+});
+
 await t.test("--bandwidth and --time-limit need a unit", async (t) => {
   const bandwidth = faultOptions().find(({ long }) => long === "--bandwidth");
   const read = (text: string): unknown => bandwidth?.parseArg?.(text, undefined);
