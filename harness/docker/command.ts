@@ -1,6 +1,7 @@
 /** Runs the commands of Docker and Compose, and quotes their output without secrets. */
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
+import { execa } from "execa";
 import { escapeLines } from "../support/input/escape.ts";
 import type { CommandLine, Env } from "./file/deployment.ts";
 
@@ -29,43 +30,38 @@ export interface Limits {
 /** Runs a command to its end. It does not reject for a command that fails. */
 export type Attempt = (command: CommandLine, limits?: Limits) => Promise<Outcome>;
 
-/** For commands that belong to no project. Ctrl-C ends them. */
-export function attemptWith(env: Env): Attempt {
-  return ([file, ...args], limits) =>
-    outcomeOf(spawn(file, args, { env, windowsHide: true }), limits);
-}
-
-export function outcomeOf(
-  child: ChildProcessWithoutNullStreams,
-  { input = "", withinMs = 0 }: Limits = {},
-): Promise<Outcome> {
-  const printed = { stdout: "", stderr: "", all: "" };
-  for (const stream of ["stdout", "stderr"] as const) {
-    child[stream].setEncoding("utf8").on("data", (chunk: string) => {
-      printed[stream] += chunk;
-      printed.all += chunk;
+/**
+ * @param adopt takes over the ending of each command. Without it, Ctrl-C ends them.
+ */
+export function attemptWith(env: Env, adopt?: (child: ChildProcess) => void): Attempt {
+  return async ([file, ...args], { input = "", withinMs = 0 } = {}) => {
+    const child = execa(file, args, {
+      env,
+      extendEnv: false,
+      input,
+      all: true,
+      reject: false,
+      stripFinalNewline: false,
+      maxBuffer: Infinity,
+      cleanup: false,
+      detached: adopt !== undefined,
     });
-  }
-  child.stdin.on("error", () => undefined).end(input);
-  return new Promise((resolve) => {
-    const end = (status: number | null, how: Partial<Outcome> = {}): void => {
-      clearTimeout(timer);
-      const usual = { isOk: status === 0, status, isTimedOut: false, isMissing: false };
-      resolve({ ...usual, ...printed, ...how });
-    };
+    adopt?.(child);
+    let isTimedOut = false;
+    // With execa's `timeout`, a plugin of the killed command could keep the pipes open for ever.
     const giveUp = (): void => {
+      isTimedOut = true;
       child.kill("SIGKILL");
-      // A plugin of the killed command may keep the pipes open.
       child.stdout.destroy();
       child.stderr.destroy();
-      end(null, { isTimedOut: true });
     };
     const timer = withinMs === 0 ? undefined : setTimeout(giveUp, withinMs);
-    child.on("error", ({ code }: NodeJS.ErrnoException) =>
-      end(null, { isMissing: code === "ENOENT" }),
-    );
-    child.once("close", (status) => end(status));
-  });
+    const { exitCode = null, code, stdout = "", stderr = "", all = "" } = await child;
+    clearTimeout(timer);
+    const status = isTimedOut ? null : exitCode;
+    const isMissing = code === "ENOENT";
+    return { isOk: status === 0, status, isTimedOut, isMissing, stdout, stderr, all };
+  };
 }
 
 /** The last lines of an output for a message: indented, and without secrets. */

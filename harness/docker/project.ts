@@ -2,13 +2,13 @@
  * The throwaway Compose project of one run, and the Docker commands that act on it. A guard process
  * (`guard/main.ts`) removes the project at the end, even if the harness is killed.
  */
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { text } from "node:stream/consumers";
 import { HarnessError } from "../support/errors.ts";
 import { builtFile } from "../support/package-paths.ts";
-import { type Attempt, excerptOf, outcomeOf } from "./command.ts";
+import { type Attempt, attemptWith, excerptOf } from "./command.ts";
 import { withEnginePlatform } from "./engine.ts";
 import type { CommandLine, Deployment, Env } from "./file/deployment.ts";
 import { folderOf, newProjectName } from "./leftovers.ts";
@@ -50,15 +50,28 @@ export class RunProject<Source extends Origin = Deployment> {
 
   /** Ctrl-C does not reach the command. It ends when the project is removed. */
   spawn([file, ...args]: CommandLine): ChildProcessWithoutNullStreams {
-    if (this.#guard.stdin.writableEnded) throw new Error(`${this.name} has been removed`);
+    this.#requireOpen();
     const child = spawn(file, args, { env: this.env, detached: true, windowsHide: true });
     child.on("error", () => undefined).stdin.on("error", () => undefined);
-    if (child.pid === undefined) return child;
-    this.#guard.stdin.write(`+${child.pid}\n`);
-    return child.once("exit", () => this.#guard.stdin.write(`-${child.pid}\n`));
+    this.#adopt(child);
+    return child;
   }
 
-  readonly attempt: Attempt = async (command, limits) => outcomeOf(this.spawn(command), limits);
+  readonly attempt: Attempt = async (command, limits) => {
+    this.#requireOpen();
+    return attemptWith(this.env, (child) => this.#adopt(child))(command, limits);
+  };
+
+  #requireOpen(): void {
+    if (this.#guard.stdin.writableEnded) throw new Error(`${this.name} has been removed`);
+  }
+
+  /** The guard kills the commands that still run when the project is removed. */
+  #adopt(child: ChildProcess): void {
+    if (child.pid === undefined) return;
+    this.#guard.stdin.write(`+${child.pid}\n`);
+    child.once("exit", () => this.#guard.stdin.write(`-${child.pid}\n`));
+  }
 
   /** @throws HarnessError COMPOSE_FAILED */
   async docker(...args: readonly string[]): Promise<string> {

@@ -1,18 +1,8 @@
 /** Builds Toxiproxy from source. `findProxy` falls back to this if the download fails. */
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { execa } from "execa";
 import { messageOf } from "../../support/errors.ts";
-import { pause } from "../process/deadline.ts";
 import { guarded } from "../process/guard.ts";
 
 /**
@@ -26,9 +16,6 @@ const BUILT_NAME = "server";
 /** Only ends a build that hangs. Two busy cores with an empty Go cache need minutes. */
 const INSTALL_DEADLINE_MS = 600_000;
 const PROGRESS_EVERY_MS = 5_000;
-/** A lock this old is stale, since an install times out sooner. */
-const LOCK_AGE_MAX_MS = INSTALL_DEADLINE_MS + 10_000;
-const LOCK_POLL_MS = 100;
 
 export interface InstallOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -37,14 +24,13 @@ export interface InstallOptions {
   /** Path of `go`. */
   readonly go: string;
   readonly onProgress: (line: string) => void;
-  /** Aborts a running build, or the wait for another process's build. */
+  /** Aborts a running build. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Builds the pinned server into `folder` with `go install`. If several processes need it at once,
- * one builds and the others wait. The binary is renamed into place atomically, so a partial file is
- * never run.
+ * Builds the pinned server into `folder` with `go install`. The binary is renamed into place
+ * atomically, so a partial file is never run, and several processes may build at once.
  * @returns null on success, otherwise the reason
  * @throws the signal's reason if aborted
  */
@@ -52,30 +38,14 @@ export async function installProxy(
   binary: string,
   options: InstallOptions,
 ): Promise<string | null> {
-  const lock = join(options.folder, "install.lock");
-  const deadline = performance.now() + LOCK_AGE_MAX_MS;
-  let isToldOfWait = false;
-  for (let state = takeLock(lock); state !== "taken"; state = takeLock(lock)) {
-    if (state !== "held") return state.why;
-    if (performance.now() > deadline) {
-      return `another process holds ${lock}: remove that file if no install runs`;
-    }
-    if (!isToldOfWait) options.onProgress("another run is installing Toxiproxy: waiting for it");
-    isToldOfWait = true;
-    await pause(LOCK_POLL_MS);
-    options.signal?.throwIfAborted();
-  }
-  try {
-    return existsSync(binary) ? null : await build(binary, options);
-  } finally {
-    rmSync(lock, { force: true });
-  }
-}
-
-/** @returns null on success, otherwise the reason */
-async function build(binary: string, options: InstallOptions): Promise<string | null> {
   const { env, folder, go, onProgress, signal } = options;
-  const draft = mkdtempSync(join(folder, "build-"));
+  let draft: string;
+  try {
+    mkdirSync(folder, { recursive: true });
+    draft = mkdtempSync(join(folder, "build-"));
+  } catch (error: unknown) {
+    return `cannot write ${folder}: ${messageOf(error)}`;
+  }
   const start = performance.now();
   onProgress(`installing Toxiproxy ${PROXY_VERSION} with go install, once: it can take minutes`);
   const progress = setInterval(() => {
@@ -115,38 +85,5 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
     clearInterval(progress);
     signal?.removeEventListener("abort", stop);
     rmSync(draft, { recursive: true, force: true });
-  }
-}
-
-/**
- * `taken`: this process now holds the lock. A dead process's lock is taken over. If two processes
- * take it over at once, both build, and the second binary atomically replaces the first.
- */
-function takeLock(lock: string): "taken" | "held" | { readonly why: string } {
-  try {
-    mkdirSync(dirname(lock), { recursive: true });
-    writeFileSync(lock, String(process.pid), { flag: "wx", mode: 0o600 });
-    return "taken";
-  } catch (error: unknown) {
-    if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) {
-      return { why: `cannot write ${lock}: ${messageOf(error)}` };
-    }
-    if (isAbandoned(lock)) rmSync(lock, { force: true });
-    return "held";
-  }
-}
-
-function isAbandoned(lock: string): boolean {
-  try {
-    if (Date.now() - statSync(lock).mtimeMs > LOCK_AGE_MAX_MS) return true;
-    const pid = Number(readFileSync(lock, "utf8"));
-    // The owner has created the file but not yet written its pid.
-    if (!Number.isSafeInteger(pid) || pid <= 0) return false;
-    process.kill(pid, 0);
-    return false;
-  } catch (error: unknown) {
-    // Only ESRCH proves that the owner is dead. Other errors (another user's process, a lock that
-    // was just removed) do not.
-    return error instanceof Error && "code" in error && error.code === "ESRCH";
   }
 }

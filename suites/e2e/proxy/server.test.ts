@@ -112,20 +112,17 @@ await t.test("the release is tried first, and Go builds if it is wrong or late",
   await Promise.all(cases.map(find));
 });
 
-await t.test("runs that need an install at once build it once", async (t) => {
+await t.test("runs that need an install at once all get the binary", async (t) => {
   const dir = t.testdir({
-    bin: { go: `#!/bin/sh\necho run >> "$COUNT"\nsleep 0.2\necho '#!/bin/sh' > "$GOBIN/server"\n` },
+    bin: { go: `#!/bin/sh\nsleep 0.2\necho '#!/bin/sh' > "$GOBIN/server"\n` },
     cache: {},
   });
   chmodSync(join(dir, "bin", "go"), 0o755);
-  const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin`, COUNT: join(dir, "count") };
-  const lines: string[] = [];
-  const onProgress = (line: string) => lines.push(line);
-  const options = { env, cacheDir: join(dir, "cache"), onProgress, releases };
-  await Promise.all([findProxy(options), findProxy(options)]);
-  t.equal(lines.filter((line) => line.includes("go install, once")).length, 1);
-  t.equal(lines.filter((line) => line.includes("waiting for it")).length, 1);
-  t.notOk(existsSync(join(dir, "cache", "toxiproxy-2.12.0", "install.lock")), "the lock is gone");
+  const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin` };
+  const options = { env, cacheDir: join(dir, "cache"), releases };
+  const found = await Promise.all([findProxy(options), findProxy(options)]);
+  t.match(found, [{ kind: "binary" }, { kind: "binary" }]);
+  t.same(readdirSync(join(dir, "cache", "toxiproxy-2.12.0")), ["toxiproxy-server"]);
 });
 
 await t.test("an install that is interrupted ends at once, with all that it started", async (t) => {
@@ -147,5 +144,5 @@ await t.test("an install that is interrupted ends at once, with all that it star
   await ended;
   const compiler = Number(readFileSync(begun, "utf8"));
   t.ok(await eventually(() => !existsSync(`/proc/${compiler}`)), "what it started is gone");
-  t.same(readdirSync(join(dir, "cache", "toxiproxy-2.12.0")), [], "no draft and no lock is left");
+  t.same(readdirSync(join(dir, "cache", "toxiproxy-2.12.0")), [], "no draft is left");
 });
