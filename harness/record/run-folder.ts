@@ -1,7 +1,15 @@
 /** Creates the folder in which a run stores its plan, history, events and verdict. */
 
-import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
+import {
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { threadId } from "node:worker_threads";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { makeFolder } from "./make-folder.ts";
@@ -58,15 +66,24 @@ export function removeRunFolder(path: string): void {
   const runs = dirname(path);
   rmSync(path, { recursive: true, force: true });
   // The names start with the time.
-  const newest = readdirSync(runs)
-    .filter((name) => /^\d{8}T/.test(name))
-    .sort()
-    .at(-1);
-  if (newest === undefined) rmSync(join(runs, "latest"), { force: true });
-  else pointLatest(runs, newest);
+  const newest = readdirSync(runs).filter(isRunName).sort().at(-1);
+  if (newest !== undefined) pointLatest(runs, newest);
+  else if (isOwnLatest(runs)) rmSync(join(runs, "latest"), { force: true });
+}
+
+function isRunName(name: string): boolean {
+  return /^\d{8}T\d{6}/.test(name);
+}
+
+/** Under `--out .`, `runs/latest` may be a file or a link of the user's. */
+function isOwnLatest(runs: string): boolean {
+  const path = join(runs, "latest");
+  const stat = lstatSync(path, { throwIfNoEntry: false });
+  return stat === undefined || (stat.isSymbolicLink() && isRunName(basename(readlinkSync(path))));
 }
 
 function pointLatest(runs: string, name: string): void {
+  if (!isOwnLatest(runs)) return;
   const draft = join(runs, `.latest-${process.pid}-${threadId}`);
   try {
     rmSync(draft, { force: true });

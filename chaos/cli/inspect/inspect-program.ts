@@ -143,15 +143,13 @@ export function addViewCommands(program: Command, shell: Shell, end: End): void 
     .description("Write an HTML report of stored runs.")
     .argument(
       "[folder...]",
-      "run folders, summaries, or folders that contain them (default: the latest run)",
+      "run folders, summaries, or folders that contain them (default: the last command's runs)",
     )
     .option("-o, --output <file>", "the .html file to write", `${OUT_FOLDER}/report.html`)
     .addHelpText("after", REPORT_HELP)
     .action(async (folders, { output }) => {
       const { reportCommand } = await import("./report-command.ts");
-      end(
-        reportCommand(folders.length > 0 ? folders : [`${OUT_FOLDER}/runs/latest`], output, shell),
-      );
+      end(await reportCommand(folders, output, shell));
     });
 }
 

@@ -20,33 +20,55 @@ import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts"
 import { plainText } from "../../../reports/support/escape.ts";
 import { renderChanges } from "../../../reports/text/history.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import { latestBatchIn } from "../../uses/ci/latest-batch.ts";
+import { FOREIGN, isForeignFile } from "../../uses/ci/own-results.ts";
+import { renderHtml } from "../../uses/ci/reporters.ts";
 import { joinBuilds, readSummaries, type Summaries } from "../../uses/ci/stored-builds.ts";
 import { summaryFileName, summaryIn } from "../../uses/ci/summary-file.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
+import { OUT_FOLDER } from "../shared/values.ts";
 
 const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";
 
-/** @throws UsageError for a wrong path; HarnessError BAD_RECORD if no run is readable */
-export function reportCommand(folders: readonly string[], output: string, shell: Shell): number {
+interface Report {
+  readonly page: string;
+  readonly leftOut: readonly string[];
+}
+
+/**
+ * @param folders empty for the results of the last command
+ * @throws UsageError for a wrong path; HarnessError BAD_RECORD if no run is readable
+ */
+export async function reportCommand(
+  folders: readonly string[],
+  output: string,
+  shell: Shell,
+): Promise<number> {
   // This also keeps a mistyped --output from overwriting a file in a run folder.
   if (!/\.html?$/i.test(output)) {
     throw new UsageError(`--output must end in .html, got ${output}`, "Try --output report.html.");
   }
-  const [only = "", ...others] = folders.map((given) => resolve(shell.cwd, given));
-  if (others.length === 0 && isLiveFolder(only)) {
-    writeReport(renderLiveReport(only), output, shell);
-    return STATUS.done;
-  }
-  const { page, leftOut } = reportOfResults(folders, shell);
+  const { page, leftOut } =
+    folders.length === 0 ? await reportOfLatest(shell) : reportOfResults(folders, shell);
   for (const why of leftOut) shell.err(`left out: ${plainText(why)}\n`);
   writeReport(page, output, shell);
   return leftOut.length === 0 ? STATUS.done : STATUS.crashed;
 }
 
-function reportOfResults(
-  folders: readonly string[],
-  shell: Shell,
-): { readonly page: string; readonly leftOut: readonly string[] } {
+/** The last run of a batch may have passed although the batch failed. */
+async function reportOfLatest(shell: Shell): Promise<Report> {
+  const batch = latestBatchIn(resolve(shell.cwd, OUT_FOLDER));
+  if (batch === null) return reportOfResults([`${OUT_FOLDER}/runs/latest`], shell);
+  const stored = readRuns(batch.runs.map(({ record }) => record).filter(existsSync));
+  const byRecord = new Map(stored.runs.map((run) => [run.record, run]));
+  const runs = batch.runs.map((entry) => ({ ...entry, ...byRecord.get(entry.record) }));
+  return { page: await renderHtml({ ...batch, runs }), leftOut: stored.unreadable };
+}
+
+function reportOfResults(folders: readonly string[], shell: Shell): Report {
+  const [only = "", ...others] = folders.map((given) => resolve(shell.cwd, given));
+  if (others.length === 0 && isLiveFolder(only))
+    return { page: renderLiveReport(only), leftOut: [] };
   const found = folders.map((given) => resultsIn(given, shell));
   const summaries = found.flatMap((each) => each.commands);
   const { runs, unreadable } = readRuns(found.flatMap(({ records }) => records));
@@ -155,7 +177,8 @@ function commitIn({ project }: RunSummary): string | undefined {
 
 function writeReport(page: string, output: string, shell: Shell): void {
   const path = resolve(shell.cwd, output);
-  orUsageError("cannot write the report", "Name a writable file with --output.", () => {
+  orUsageError(`cannot write the report to ${output}`, "Name another file with --output.", () => {
+    if (isForeignFile(path)) throw new Error(FOREIGN);
     makeFolder(dirname(path));
     writeFileSync(path, page);
   });

@@ -18,6 +18,7 @@ import { headline } from "../../../reports/ci/overview.ts";
 import type { RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
 import { encodeHistory } from "./history-file.ts";
+import { FOREIGN, isForeignFile } from "./own-results.ts";
 import type { ReporterChoice } from "./reporter-names.ts";
 import { kindOf } from "./select.ts";
 import { baselineFile, encodeSummary, summaryFileName } from "./summary-file.ts";
@@ -62,20 +63,29 @@ export function prepareReports(options: ReportOptions, { cwd, env }: Place): rea
   makeFolder(out);
   const stepSummary = env["GITHUB_STEP_SUMMARY"] || undefined;
   const summary = resolve(out, summaryFileName(options.shard));
+  const whyNoSummary = whyUnwritable(summary, false);
+  if (whyNoSummary !== null) {
+    throw new UsageError(
+      `cannot write the summary to ${summary}: ${whyNoSummary}`,
+      "Move it away, or choose another --out.",
+    );
+  }
   const files: ReportFile[] = [{ name: "json", path: summary, isAppended: false }];
   for (const { name, path: given } of options.reporter ?? []) {
     const chosen = given ?? (name === "github" ? stepSummary : undefined);
     const path = resolve(cwd, chosen ?? resolve(out, FORMATS[name].file));
     const other = files.find((file) => file.path === path);
     if (other?.name === name) continue;
-    const why = other === undefined ? whyUnwritable(path) : `the ${other.name} report goes there`;
+    const isAppended = chosen !== undefined && chosen === stepSummary;
+    const why =
+      other === undefined ? whyUnwritable(path, isAppended) : `the ${other.name} report goes there`;
     if (why !== null) {
       throw new UsageError(
         `cannot write the ${name} report to ${path}: ${why}`,
-        `Name another file, as in --reporter ${name}:${FORMATS[name].file}`,
+        `Name another file, as in --reporter ${name}:faultline-${FORMATS[name].file}`,
       );
     }
-    files.push({ name, path, isAppended: chosen !== undefined && chosen === stepSummary });
+    files.push({ name, path, isAppended });
   }
   const { baseline } = options;
   if (baseline !== undefined && files.some(({ path }) => path === baselineFile(baseline, cwd))) {
@@ -95,11 +105,13 @@ export async function writeReports(
   const failures: string[] = [];
   for (const { name, path, isAppended } of files) {
     try {
+      // The user's tests may have written it during the run.
+      if (!isAppended && isForeignFile(path)) throw new Error(FOREIGN);
       writeFileSync(path, await FORMATS[name].render(summary, path), {
         flag: isAppended ? "a" : "w",
       });
     } catch (error: unknown) {
-      failures.push(`cannot write ${path}: ${String(error)}`);
+      failures.push(`cannot write ${path}: ${messageOf(error)}`);
     }
   }
   if (failures.length === 0) return;
@@ -127,8 +139,9 @@ export async function reportingFullDisk<Value>(
     const files = reporter.flatMap(({ name, path: given }) => {
       const step = name === "github" ? env["GITHUB_STEP_SUMMARY"] || undefined : undefined;
       const chosen = given ?? step;
-      if (chosen === undefined || whyUnwritable(resolve(cwd, chosen)) !== null) return [];
-      return { name, path: resolve(cwd, chosen), isAppended: chosen === step };
+      if (chosen === undefined) return [];
+      const file = { name, path: resolve(cwd, chosen), isAppended: chosen === step };
+      return whyUnwritable(file.path, file.isAppended) === null ? file : [];
     });
     await writeReports(summarizeResults({ ...about, tests }), files).catch(() => undefined);
     throw error;
@@ -142,7 +155,7 @@ function renderJson(summary: RunSummary, path: string): string {
   return encodeSummary({ ...summary, runs });
 }
 
-async function renderHtml(summary: RunSummary): Promise<string> {
+export async function renderHtml(summary: RunSummary): Promise<string> {
   // The chart library is slow to load.
   const { renderReport } = await import("../../../reports/html/report.ts");
   const { command, runs, verdict, skipped } = summary;
@@ -160,14 +173,14 @@ async function renderHtml(summary: RunSummary): Promise<string> {
   return renderReport(runs, { verdict, skipped, notes, summary, regressions, failedTests });
 }
 
-function whyUnwritable(path: string): string | null {
+function whyUnwritable(path: string, isAppended: boolean): string | null {
   const kind = kindOf(path);
   if (kind === "folder") return "it is a folder";
   if (/\.(ya?ml|[cm]?[jt]s)$/i.test(path)) return "it is named like a scenario or a suite";
   try {
     makeFolder(dirname(path));
     accessSync(kind === null ? dirname(path) : path, constants.W_OK);
-    return null;
+    return !isAppended && isForeignFile(path) ? FOREIGN : null;
   } catch (error: unknown) {
     return messageOf(error);
   }

@@ -141,7 +141,10 @@ function notesOnMember(member: Member, guest: ComposeGuest): readonly string[] {
       `These bind mounts of ${name} count as data unless you add :ro, and start without your files`,
       boundAs("volume"),
     ],
-    [`What ${name} writes to these bind mounts stays on the mirror`, boundAs("folder", "file")],
+    [
+      `What ${name} writes to these bind mounts is only on the mirror, and \`down -v\` deletes it`,
+      boundAs("folder", "file"),
+    ],
     [`These bind mounts of ${name} become read-only`, boundAs("input")],
   ] as const;
   return lists.flatMap(([text, items]) =>

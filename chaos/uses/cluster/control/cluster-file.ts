@@ -6,6 +6,8 @@
  */
 
 import {
+  existsSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readlinkSync,
@@ -15,7 +17,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import * as v from "valibot";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
@@ -48,6 +50,8 @@ export type ClusterFile = v.InferOutput<typeof clusterFile>;
 const OWNER_ONLY = 0o600;
 const NAME = /^[a-z0-9][a-z0-9-]{0,30}$/;
 const SUFFIX = ".json";
+/** The file in the run's private folder, to which the cluster's link points. */
+const TARGET = "cluster.json";
 
 /** @param out the output folder of all commands */
 export function clusterFolder(out: string): string {
@@ -74,7 +78,7 @@ export function writeClusterFile(folder: string, privateDir: string, file: Clust
   makeFolder(folder);
   try {
     mkdirSync(privateDir, { recursive: true, mode: 0o700 });
-    const target = join(privateDir, "cluster.json");
+    const target = join(privateDir, TARGET);
     writeFileSync(
       target,
       `${JSON.stringify({ ...file, pidNamespace: ownNamespace() }, null, 2)}\n`,
@@ -91,17 +95,38 @@ export function writeClusterFile(folder: string, privateDir: string, file: Clust
   }
 }
 
-/** @throws HarnessError CLUSTER_EXISTS */
+/** @throws HarnessError CLUSTER_EXISTS; RUN_FOLDER if a file of the user's has the cluster's name */
 export function refuseTaken(folder: string, name: string): void {
+  const path = join(folder, name + SUFFIX);
+  if (isForeign(path)) {
+    throw new HarnessError("RUN_FOLDER", `${path} exists, and is not a file of Faultline`, {
+      hint: "Choose another --out, or another --cluster name.",
+    });
+  }
   const taken = readClusters(folder).find((cluster) => cluster.name === name);
   if (taken === undefined || taken.pid === process.pid) return;
   throw new HarnessError("CLUSTER_EXISTS", `a cluster named ${name} runs (process ${taken.pid})`, {
-    hint: `Use another --cluster name, or stop it with \`faultline down --cluster ${name}\`. If it is gone, delete ${join(folder, name + SUFFIX)}.`,
+    hint: `Use another --cluster name, or stop it with \`faultline down --cluster ${name}\`. If it is gone, delete ${path}.`,
   });
 }
 
 export function removeClusterFile(folder: string, name: string): void {
-  rmSync(join(folder, `${name}${SUFFIX}`), { force: true });
+  const path = join(folder, name + SUFFIX);
+  if (!isForeign(path)) rmSync(path, { force: true });
+}
+
+const ownerSchema = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ name: v.string(), pid: v.number() }),
+);
+
+/** Under `--out .`, the folder may hold the user's files. Ours name a process, or link to a run. */
+function isForeign(path: string): boolean {
+  const stat = lstatSync(path, { throwIfNoEntry: false });
+  if (stat === undefined || v.safeParse(ownerSchema, readOrEmpty(path)).success) return false;
+  // The link of a run folder that was deleted.
+  return !stat.isSymbolicLink() || existsSync(path) || basename(readlinkSync(path)) !== TARGET;
 }
 
 /** Clusters whose process may be alive. Removes the files of dead ones. */
@@ -111,7 +136,7 @@ export function readClusters(folder: string): readonly ClusterFile[] {
 
 type Owner = Pick<ClusterFile, "pid" | "pidNamespace">;
 
-/** The files with this suffix whose process may be alive. Removes the others. */
+/** The files with this suffix whose process may be alive. Removes those of dead ones. */
 function readLiving<File extends Owner>(
   folder: string,
   suffix: string,
@@ -128,7 +153,7 @@ function readLiving<File extends Owner>(
     const path = join(folder, name);
     const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), readOrEmpty(path));
     if (parsed.success && mayBeAlive(parsed.output)) return [parsed.output];
-    rmSync(path, { force: true });
+    if (!isForeign(path)) rmSync(path, { force: true });
     return [];
   });
 }
