@@ -3,6 +3,7 @@
  * running cluster. Cuts may overlap on a link. The directions of cuts of one kind add up. A link has
  * one kind of cut at a time: the newest applies, and healing it brings back the one before.
  */
+import { counted } from "../../harness/check/shared/wording.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { CutKind, Direction, Rig } from "../../harness/rig/rig.ts";
@@ -117,7 +118,7 @@ async function cutEach(links: readonly string[], kind: CutKind, rig: Rig): Promi
 /** Every link must have stopped traffic: one working link would defeat a partition. */
 function proofOf(before: ReadonlyMap<string, number>, rig: Rig): Proof {
   const silent = [...before].filter(([link, count]) => rig.stopped(link) <= count);
-  const looked = `${before.size} links cut`;
+  const looked = `${counted(before.size, "link")} cut`;
   if (silent.length > 0) {
     const names = silent.map(([link]) => link).join(", ");
     return { hasBitten: false, why: `${looked}, but nothing was stopped on ${names}` };

@@ -3,6 +3,7 @@
  * running cluster. Delays may overlap on a link. Each direction then has the newest latency (with
  * its jitter), the newest bandwidth limit and the newest loss.
  */
+import { counted } from "../../harness/check/shared/wording.ts";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "./fault.ts";
 import type { LinkTarget } from "./link-target.ts";
@@ -97,7 +98,7 @@ async function apply(link: string, direction: Direction, rig: Rig): Promise<void
 /** @param isAdded the links also keep something that an earlier delay has set */
 function proofOf(before: ReadonlyMap<string, number>, isAdded: boolean, rig: Rig): Proof {
   const fast = [...before].filter(([link, count]) => rig.delayed(link) <= count);
-  const looked = `${before.size} links slowed${isAdded ? " in addition to an earlier delay" : ""}`;
+  const looked = `${counted(before.size, "link")} slowed${isAdded ? " in addition to an earlier delay" : ""}`;
   if (fast.length > 0) {
     const names = fast.map(([link]) => link).join(", ");
     return { hasBitten: false, why: `${looked}, but no delay was observed on ${names}` };

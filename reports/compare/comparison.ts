@@ -6,7 +6,7 @@
 import { median } from "../../harness/check/shared/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { figuresOf, hasCaveat } from "../model/figures.ts";
-import { counted, whole } from "../model/format.ts";
+import { counted, msFigure, whole } from "../model/format.ts";
 
 export const MEASURES = [
   { key: "downtimeMs", title: "Downtime, ms" },
@@ -88,7 +88,7 @@ export function valuesOf({ samples }: ComparedSystem, key: Measure): readonly nu
 export function figure(value: number | null, key: Measure): string {
   if (value === null) return "unknown";
   if (value === Infinity) return "no end";
-  return key === "writeP50Ms" && value < 100 ? value.toFixed(1) : whole(value);
+  return key.endsWith("Ms") ? msFigure(value) : whole(value);
 }
 
 export function titleOf(comparison: SystemComparison): string {

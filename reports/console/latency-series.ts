@@ -3,9 +3,9 @@
  * a client that writes at a fixed rate: call `acknowledge` or `fail` for each write, and `advance`
  * for each point of the chart. Downtime is a gap between two acknowledgements.
  */
-import { percentile } from "../../harness/check/shared/stats.ts";
+import { median, percentile } from "../../harness/check/shared/stats.ts";
 import type { Fact } from "../model/fact.ts";
-import { ms, whole } from "../model/format.ts";
+import { formatMs, whole } from "../model/format.ts";
 import type { FaultSpan, Span } from "../model/timeline.ts";
 import { CHART_SECONDS, type ChartView, type LatencyPoint } from "./view.ts";
 
@@ -99,7 +99,7 @@ export class LatencySeries {
     const isSparse = this.periodMs > PROBE_OVERDUE_MS && this.#acknowledgedAt !== null;
     const isDue = 1_000 * this.#silence(now) > this.periodMs + this.#lastLatencyMs;
     if (isSparse && latencies.length === 0 && !isDue) latencies.push(this.#lastLatencyMs);
-    const writeP50Ms = percentile(latencies, 0.5);
+    const writeP50Ms = median(latencies);
     const writeMaxMs = percentile(latencies, 1);
     const kept = this.#points.filter(({ to }) => to > now - CHART_SECONDS);
     this.#points = [...kept, { to: now, writeP50Ms, writeMaxMs }];
@@ -148,7 +148,7 @@ export class LatencySeries {
     if (recorded !== undefined) return recorded;
     if (this.#downtime === null) return { label, value: "none", detail: "while a page was open" };
     const { gap, cause } = this.#downtime;
-    const value = `${whole(1_000 * lengthOf(gap))} ms`;
+    const value = formatMs(1_000 * lengthOf(gap));
     const range = `± ${gap.resolutionMs} ms`;
     if (cause !== undefined)
       return { label, value, detail: `longest gap between replies after ${cause.label}, ${range}` };
@@ -161,12 +161,13 @@ export class LatencySeries {
   #latencyFact(now: number): Fact {
     const label = `${this.#noun} latency`;
     const recent = this.#points.filter(({ to }) => to > now - 2);
-    const median = percentile(
-      recent.flatMap(({ writeP50Ms }) => writeP50Ms ?? []),
-      0.5,
-    );
-    if (median === null) return { label, value: "no replies", detail: "in the last 2 s" };
+    const typicalMs = median(recent.flatMap(({ writeP50Ms }) => writeP50Ms ?? []));
+    if (typicalMs === null) return { label, value: "no replies", detail: "in the last 2 s" };
     const slowest = Math.max(...recent.map(({ writeMaxMs }) => writeMaxMs ?? 0));
-    return { label, value: ms(median), detail: `typical of the last 2 s; slowest ${ms(slowest)}` };
+    return {
+      label,
+      value: formatMs(typicalMs),
+      detail: `typical of the last 2 s; slowest ${formatMs(slowest)}`,
+    };
   }
 }

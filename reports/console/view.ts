@@ -70,6 +70,8 @@ export interface LinkItem extends Item {
 export interface Alert {
   readonly message: string;
   readonly hint: string;
+  /** It reports a recent event, and not the present state. */
+  readonly isPast?: boolean;
   readonly actions: readonly Action[];
 }
 
@@ -138,6 +140,8 @@ export interface ServerMessage {
   /** Null for a system without a client. */
   readonly chart?: ChartView | null;
   readonly outcome?: Outcome;
+  /** The last message of a cluster that stops. */
+  readonly hasStopped?: true;
 }
 
 export type PageMessage =

@@ -7,14 +7,7 @@ import { worstVerdict } from "../../harness/check/verdict.ts";
 import { baselineNotes, cellOf, medianText } from "../ci/comparison.ts";
 import type { Change, Regression, RunSummary } from "../ci/summary.ts";
 import { figuresOf } from "../model/figures.ts";
-import {
-  counted,
-  formatBlocks,
-  formatMs,
-  formatRedundancy,
-  roundedMs,
-  whole,
-} from "../model/format.ts";
+import { counted, formatBlocks, formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
 import type { Matrix, MatrixCell } from "../model/matrix.ts";
 import { caveatsOf, longestDowntime } from "../model/totals.ts";
@@ -132,11 +125,10 @@ function hasSpread({ downtimes }: MatrixCell): boolean {
 
 function downtimeOf(cell: MatrixCell, ticks: readonly number[]): Content {
   const { runs, downtimes, downtime } = cell;
-  const resolutionMs = largest(runs.map((run) => figuresOf(run).worst?.resolutionMs ?? null));
   const missing = runs.length - downtime.n;
   return [
     html`<strong>${longestDowntime(runs)}</strong>`,
-    downtime.n > 1 && html`<small>p50 ${roundedMs(downtime.p50, resolutionMs)}</small>`,
+    downtime.n > 1 && html`<small>p50 ${formatMs(downtime.p50)}</small>`,
     downtime.n > 0 && missing > 0 && html`<small>${whole(missing)} not measured</small>`,
     hasSpread(cell) && histogram(downtimes.filter(Number.isFinite), ticks),
   ];

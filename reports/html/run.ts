@@ -12,7 +12,6 @@ import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
 import { failoverViews } from "../model/failovers.ts";
 import { isExpectedViolation } from "../model/figures.ts";
-import { roundedMs } from "../model/format.ts";
 import type { RecoveryView } from "../model/recovery.ts";
 import { type Stage, UNEXPLAINED } from "../model/stages.ts";
 import { notJudgedOf, type SummaryView, summaryView } from "../model/summary.ts";
@@ -69,7 +68,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   const { verdict, title } = run;
   const { hasCharts, eventsMax, remarks } = options;
   const details = hasCharts && hasRecord(run) ? readDetails(run) : null;
-  const view = summaryView(verdict, roundedMs);
+  const view = summaryView(verdict);
   const checks = checkRows(verdict);
   const events = details !== null && eventSection(details.timeline, eventsMax, run.record);
   // Logs are read against the charts, so they come directly after them.

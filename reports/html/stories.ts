@@ -36,7 +36,7 @@ function exchangeOf(exchange: QuotedExchange | StoryRead): Html {
   const finding =
     read && html` <span class="badge ${read.isWhole ? "pass" : "fail"}">${read.finding}</span>`;
   return html`<div class="exchange"><h3>${exchange.name} <span class="muted">${exchange.at}</span>${finding}</h3>
-<dl>${part("Request", exchange.request)}${part("Reply", exchange.reply)}${part("Reply before the faults", read?.usualReply)}</dl></div>`;
+<dl>${part("Request", exchange.request)}${part("Reply", exchange.reply)}${part("Reply for another write, before the faults", read?.usualReply)}</dl></div>`;
 }
 
 function logOf({ log }: Story): Content {

@@ -5,7 +5,7 @@
 
 import * as Plot from "@observablehq/plot";
 import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
-import { clipped, ms, whole } from "../model/format.ts";
+import { clipped, formatMs, whole } from "../model/format.ts";
 import { curveWithin, timelineFromLoad } from "../model/from-load.ts";
 import { distinctViews, stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
@@ -115,7 +115,7 @@ function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions):
         x2: "to",
         fill: FAULT_COLOUR,
         fillOpacity: 0.1,
-        title: (fault: FaultSpan) => during(fault.label, fault),
+        title: (fault: FaultSpan) => during(faultName(fault), fault),
       }),
       Plot.rect(auditPauses, {
         x1: "from",
@@ -131,7 +131,7 @@ function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions):
 }
 
 function hostLanes(timeline: Timeline): Html {
-  const { states, faults, start, end } = timeline;
+  const { states, start, end } = timeline;
   const hosts = lanesOf(timeline);
   const views = distinctViews(states);
   const lanes = chart(
@@ -173,12 +173,7 @@ function hostLanes(timeline: Timeline): Html {
               fill: "var(--panel)",
             },
           ),
-          Plot.text(
-            faults.filter(({ label, from }, index) =>
-              fits(label, from, faults[index + 1]?.from ?? end),
-            ),
-            { x: "from", text: "label", frameAnchor: "top-left", dy: -14, fill: FAULT_COLOUR },
-          ),
+          faultNames(timeline, fits),
         ],
       });
     },
@@ -187,10 +182,32 @@ function hostLanes(timeline: Timeline): Html {
     ...views.values(),
     ...quorumLegend(timeline),
     ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
-    { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
+    {
+      label: "fault active, with its number",
+      colour: "color-mix(in srgb, var(--red) 20%, transparent)",
+    },
     ...(timeline.leaders.length > 0 ? [LEADER] : []),
     ...(timeline.auditPauses.length > 0 ? [AUDIT] : []),
   ])}${lanes}`;
+}
+
+function faultName({ number, label }: FaultSpan): string {
+  return number === undefined ? label : `${number}: ${label}`;
+}
+
+/** A fault whose name would reach the next one shows only its number. */
+function faultNames(
+  { faults, end }: Timeline,
+  fits: (text: string, from: number, to: number) => boolean,
+): Plot.Markish {
+  const names = faults.flatMap((fault, index) => {
+    const { from, number = "" } = fault;
+    const to = faults[index + 1]?.from ?? end;
+    const text = [faultName(fault), String(number)].find((name) => fits(name, from, to));
+    return text ? { from, text } : [];
+  });
+  const place = { frameAnchor: "top-left", dy: -14 } as const;
+  return Plot.text(names, { x: "from", text: "text", fill: FAULT_COLOUR, ...place });
 }
 
 function quorumView({ isDown }: QuorumSpan): { readonly text: string; readonly colour: string } {
@@ -314,7 +331,7 @@ function latency(timeline: Timeline, intervals: readonly Interval[]): Content {
               y: field,
               fill: colour,
               r: 1 + width / 1_000,
-              title: (at: Interval) => ms(at[field] ?? 0),
+              title: (at: Interval) => formatMs(at[field] ?? 0),
             })
           : Plot.line(intervals, { x, y: field, stroke: colour }),
       ),

@@ -47,6 +47,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     // An asynchronous copy has no objectives.
     return lost.findLast(({ meets }) => meets !== false) ?? lost[0];
   };
+  const load = isProbeLoad(sweep) ? "" : ", under the test's load, not yours";
   const row = (name: string, points: readonly Point[] = [], flag = ""): readonly string[] => {
     const point = pointOf(points);
     if (point === undefined) return [name, `not measured${flag}`, "", "", ""];
@@ -54,9 +55,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     return [
       name + place,
       ...cellsOf(point, name === OPTIONS[2] && !sweep.bootMs && !sweep.guest?.isNative),
-      point.peakBlocks === undefined || !isProbeLoad(sweep)
-        ? "not measured"
-        : counted(point.peakBlocks, "block"),
+      point.peakBlocks === undefined ? "not measured" : counted(point.peakBlocks, "block") + load,
     ];
   };
   // A native guest, an ordinary program such as PostgreSQL, has Level 3 only in a VM image.

@@ -32,7 +32,7 @@ export interface Timings {
   /** The stages of the same downtimes. */
   readonly stages: Readonly<Record<keyof Stages, Summary> & Record<string, Summary>>;
   /**
-   * Write latency before the first fault, over `n` runs. `p50` is the median run's. `p95`, `p99`
+   * Write latency before the first fault, over `n` runs. `p50` is that of the runs' p50. `p95`, `p99`
    * and `max` are the worst run's, so they never understate the tail of all writes together.
    */
   readonly calmWriteMs: Summary;

@@ -3,7 +3,7 @@
 import { BLOCK_BYTES } from "../../harness/check/disk/disk-image.ts";
 import type { Divergence } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
-import { counted, ms, whole } from "./format.ts";
+import { counted, formatMs, whole } from "./format.ts";
 
 /** `44 KiB`, `1.5 MiB`. */
 export function sizeOfBlocks(blocks: number): string {
@@ -27,7 +27,7 @@ export function peakDivergence(divergence: Divergence): Fact | null {
     ...(peakWrites === null || (peakWrites === 0 && bound !== "")
       ? []
       : [`${bound}${counted(peakWrites, "acknowledged write")} on one side only`]),
-    `the copies differed for ${ms(durationMs)}`,
+    `the copies differed for ${formatMs(durationMs)}`,
     brief,
   ];
   return { label, value: `peak ${counted(peakBlocks, "block")}`, detail: parts.join("; "), brief };

@@ -1,7 +1,7 @@
 /** The summary's figures for a run with a recovery site. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
-import { counted, instant, ms } from "./format.ts";
+import { counted, formatMs, instant } from "./format.ts";
 
 export function drWarnings({ dr }: VerdictDocument): readonly Fact[] {
   if (dr?.staleAtMs === undefined) return [];
@@ -17,15 +17,15 @@ export function drFacts({ dr, checks }: VerdictDocument): readonly Fact[] {
     ({ name, verdict }) => name === "consistent-prefix" && verdict === "pass",
   );
   const promotions = dr.promotions.map(({ site, isForced, rpoWrites, rpoMs, firstAnswerMs }) => {
-    const answer = firstAnswerMs === null ? "" : `, first reply after ${ms(firstAnswerMs)}`;
+    const answer = firstAnswerMs === null ? "" : `, first reply after ${formatMs(firstAnswerMs)}`;
     return {
       label: site === "recovery" ? "DR failover" : "DR failback",
-      value: isPrefix ? `RPO ${counted(rpoWrites, "write")}, ${ms(rpoMs)}` : "RPO unknown",
+      value: isPrefix ? `RPO ${counted(rpoWrites, "write")}, ${formatMs(rpoMs)}` : "RPO unknown",
       detail: `${isForced ? "forced" : "planned"}${answer}`,
     };
   });
   const { p95, max } = dr.lagMs;
   if (p95 === null || max === null) return promotions;
-  const value = `p95 ${ms(p95)} before the first fault, max ${ms(max)}`;
+  const value = `p95 ${formatMs(p95)} before the first fault, max ${formatMs(max)}`;
   return [...promotions, { label: "DR lag", value }];
 }

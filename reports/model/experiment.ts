@@ -8,7 +8,7 @@ import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { VariedSetting } from "../../harness/record/variation.ts";
 import { figuresOf, hasCaveat, type RunFigures } from "./figures.ts";
-import { counted, whole } from "./format.ts";
+import { counted, msFigure, whole } from "./format.ts";
 import { groupBy, known, largest, sum } from "./lists.ts";
 import type { NamedRun } from "./series.ts";
 
@@ -233,7 +233,7 @@ export function spreadOf({ runs }: ExperimentCell, figure: Figure): Spread | nul
 /** Without its unit. */
 export function amountText(value: number, { unit, endless = "no end" }: Figure): string {
   if (!Number.isFinite(value)) return endless;
-  return unit === "ms" && value < 10 ? value.toFixed(1) : whole(value);
+  return unit === "ms" ? msFigure(value) : whole(value);
 }
 
 export function isEmulated({ runs }: Pick<ExperimentCell, "runs">): boolean {

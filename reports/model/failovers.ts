@@ -3,7 +3,7 @@
  * what a pass is worth. The words do not grow with the number of failovers.
  */
 import type { Fate } from "../../harness/check/requests/readings.ts";
-import { summarize } from "../../harness/check/shared/stats.ts";
+import { median, summarize } from "../../harness/check/shared/stats.ts";
 import type { Failover, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { type Fact, factText } from "./fact.ts";
 import { isExpectedViolation, longestOf, spanOf } from "./figures.ts";
@@ -109,9 +109,9 @@ function writesIn(failovers: readonly Failover[], fates: readonly Fate[]): numbe
 
 function spreadOf(views: readonly FailoverView[]): string {
   const times = views.flatMap((view) => downtimeOf(view) ?? []);
-  const { n, p50, p95, max } = summarize(times);
+  const { n, p95, max } = summarize(times);
   const p95Text = n < P95_FROM ? "" : `, p95 ${formatMs(p95)}`;
-  const range = `${formatMs(Math.min(...times))} to ${formatMs(max)}, median ${formatMs(p50)}`;
+  const range = `${formatMs(Math.min(...times))} to ${formatMs(max)}, median ${formatMs(median(times))}`;
   return [
     ...(n === 0 ? [] : [`downtime ${n === 1 ? formatMs(max) : range}${p95Text}`]),
     ...(n < views.length ? [`${whole(views.length - n)} without a measured downtime`] : []),

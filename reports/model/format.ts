@@ -16,10 +16,6 @@ export function counted(count: number, noun: string): string {
   return `${whole(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-export function ms(value: number): string {
-  return `${TENTHS.format(value)} ms`;
-}
-
 /** A point in the run, in the unit of the charts. */
 export function instant(atMs: number): string {
   return `${(atMs / 1_000).toFixed(2)} s`;
@@ -40,21 +36,15 @@ export function labelOfKey(key: string): string {
   return words.toLowerCase().replace(/\bvm\b/, "VM");
 }
 
-/** A time in a table: rounded, and "-" if it was not measured. */
-export function formatMs(ms: number | null): string {
-  if (ms === null) return "-";
-  if (!Number.isFinite(ms)) return "no end";
-  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms).toLocaleString("en-US")} ms`;
+/** The number of a time in milliseconds, for a column whose heading has the unit. */
+export function msFigure(ms: number): string {
+  return ms < 10 ? TENTHS.format(ms) : whole(ms);
 }
 
-export type TimeFormat = (ms: number, resolutionMs?: number | null) => string;
-
-/** As `formatMs`, without the digits below the resolution's first: 1,262 ± 76 gives `1,260 ms`. */
-export function roundedMs(ms: number | null, resolutionMs: number | null = null): string {
-  if (ms === null || !Number.isFinite(ms) || resolutionMs === null) return formatMs(ms);
-  // A time below its resolution keeps one digit, or it would read as no time at all.
-  const step = 10 ** Math.floor(Math.log10(Math.min(resolutionMs, ms)));
-  return step < 1 ? formatMs(ms) : `${whole(Math.round(ms / step) * step)} ms`;
+/** A time as the terminal, the console and the reports show it; "-" if it was not measured. */
+export function formatMs(ms: number | null): string {
+  if (ms === null) return "-";
+  return Number.isFinite(ms) ? `${msFigure(ms)} ms` : "no end";
 }
 
 export function formatRedundancy(ms: number | null): string {

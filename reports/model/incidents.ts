@@ -2,7 +2,7 @@
 import type { GapFigures, Incident } from "../../harness/record/incidents.ts";
 import { sizeOfBlocks } from "./divergence.ts";
 import { type Fact, optional } from "./fact.ts";
-import { counted, whole } from "./format.ts";
+import { counted, formatMs, whole } from "./format.ts";
 import { stagesOf } from "./stages.ts";
 
 /** "Downtime" is the time without an acknowledged write, which a ping does not measure. */
@@ -31,7 +31,7 @@ export function gapFacts(incident: Incident): readonly [Fact, ...Fact[]] {
 export function stagesText({ stages, pings, downtimeMs: measuredMs }: Incident): string {
   if (stages === undefined) return "";
   const application = pings === undefined ? {} : { applicationWaitMs: stages.serveMs };
-  return stagesOf({ stages, measuredMs, ...application }, (ms) => `${whole(ms)} ms`)
+  return stagesOf({ stages, measuredMs, ...application })
     .map(({ text }) => text)
     .join(", ");
 }
@@ -56,7 +56,7 @@ export function aftermathFacts(incident: Incident): readonly Fact[] {
   if (redundantMs === 0) return [...facts, { label, value: "not lost" }];
   if (redundantMs !== null) {
     const { redundancyLosses: losses = 1 } = incident;
-    const time = `${bound}${whole(redundantMs)} ms`;
+    const time = bound + formatMs(redundantMs);
     const value = losses > 1 ? `lost ${whole(losses)} times, for ${time} in all` : `after ${time}`;
     return [...facts, { label, value }];
   }
@@ -78,18 +78,9 @@ function gapText(
 ): { readonly value: string; readonly range: readonly string[] } {
   const hasProbe = Object.keys(downtimeBySiteMs).length > 0;
   if (hasProbe && !isPartial && isLowerBound !== true)
-    return { value: `${whole(gapsMs)} ms`, range: [`± ${whole(resolutionMs)} ms`] };
+    return { value: formatMs(gapsMs), range: [`± ${formatMs(resolutionMs)}`] };
   const leastMs = hasProbe ? Math.max(0, gapsMs - count * resolutionMs) : gapsMs;
-  return { value: `at least ${whole(leastMs)} ms`, range: [] };
-}
-
-/** The guest's silence at one site, which may still wait while the other is served. */
-export function noReplyAt(incident: Incident, site: string): Fact | undefined {
-  const { pings = incident } = incident;
-  const gapMs = pings.downtimeBySiteMs[site];
-  if (gapMs === undefined) return undefined;
-  const { value, range } = siteText(incident, pings, site, gapMs);
-  return silenceFact(incident, value, range);
+  return { value: `at least ${formatMs(leastMs)}`, range: [] };
 }
 
 function siteText(

@@ -4,25 +4,21 @@ import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
 import { failoverViews } from "./failovers.ts";
 import { figuresOf } from "./figures.ts";
-import { counted, type TimeFormat, whole } from "./format.ts";
+import { counted, formatMs, whole } from "./format.ts";
 import { recoveryView } from "./recovery.ts";
 
 /** @param fact of the fault with the longest downtime. Any other than those two stays as it is */
-export function returnOf(document: VerdictDocument, fact: Fact, time: TimeFormat): Fact {
-  return returnsInSeries(document, fact, time) ?? slowestReturn(document, fact, time) ?? fact;
+export function returnOf(document: VerdictDocument, fact: Fact): Fact {
+  return returnsInSeries(document, fact) ?? slowestReturn(document, fact) ?? fact;
 }
 
-function returnsInSeries(
-  document: VerdictDocument,
-  { label }: Fact,
-  time: TimeFormat,
-): Fact | null {
+function returnsInSeries(document: VerdictDocument, { label }: Fact): Fact | null {
   const views = failoverViews(document);
   const times = views.flatMap(({ recovery }) => recovery?.redundantMs || []);
   if (label !== "redundancy" || times.length === 0) return null;
   const open = views.filter(({ recovery }) => recovery?.redundantMs === null);
   const restored = `restored ${times.length === 1 ? "once" : counted(times.length, "time")}`;
-  const detail = `after at most ${time(Math.max(...times))}`;
+  const detail = `after at most ${formatMs(Math.max(...times))}`;
   const [first] = open;
   if (first === undefined) return { label, value: restored, detail };
   // A series that converges without redundancy has left its last fault in force.
@@ -37,14 +33,14 @@ function returnsInSeries(
 }
 
 /** The same fact of the fault after which redundancy took longest, if that is another fault. */
-function slowestReturn(document: VerdictDocument, { label }: Fact, time: TimeFormat): Fact | null {
+function slowestReturn(document: VerdictDocument, { label }: Fact): Fact | null {
   if (label !== "redundancy" && label !== "services") return null;
   const { worst, redundancyMs } = figuresOf(document);
   const isSlowest = ({ redundantMs }: Recovery): boolean =>
     (redundantMs ?? Infinity) === redundancyMs;
   const slowest = document.recovery.find(isSlowest);
   if (worst === null || slowest === undefined || isSlowest(worst)) return null;
-  const { fault, facts } = recoveryView(slowest, usesServices(document.bed), false, time);
+  const { fault, facts } = recoveryView(slowest, usesServices(document.bed), false);
   const fact = facts.find((other) => other.label === label);
   if (fact === undefined) return null;
   return { ...fact, detail: fact.detail === undefined ? fault : `${fault}; ${fact.detail}` };

@@ -4,7 +4,7 @@
  */
 import { MEMBER_STAGE } from "../../harness/record/downtime.ts";
 import type { Recovery, Stages } from "../../harness/record/types.ts";
-import { labelOfKey, ms, type TimeFormat } from "./format.ts";
+import { formatMs, labelOfKey } from "./format.ts";
 import { sum } from "./lists.ts";
 
 const LABELS: Readonly<Record<string, string>> & Readonly<Record<keyof Stages, string>> = {
@@ -57,7 +57,7 @@ export function stageMs({ stages }: Pick<Recovery, "stages">, key: string): numb
 }
 
 /** The members that a takeover waited for, each with the wait that it added. */
-function membersIn(stages: Stages, time: TimeFormat): string {
+function membersIn(stages: Stages): string {
   const ready = Object.keys(stages)
     .filter((key) => key.startsWith(MEMBER_STAGE))
     .map((key) => ({
@@ -66,7 +66,7 @@ function membersIn(stages: Stages, time: TimeFormat): string {
     }))
     .sort((left, right) => left.atMs - right.atMs);
   const waits = ready.map(
-    ({ name, atMs }, index) => `${name} ${time(atMs - (ready[index - 1]?.atMs ?? 0), 1)}`,
+    ({ name, atMs }, index) => `${name} ${formatMs(atMs - (ready[index - 1]?.atMs ?? 0))}`,
   );
   return waits.length === 0 ? "" : ` (${waits.join(", then ")})`;
 }
@@ -74,7 +74,6 @@ function membersIn(stages: Stages, time: TimeFormat): string {
 /** They add up to the downtime. Empty if no failover took place. */
 export function stagesOf(
   entry: Pick<Recovery, "stages" | "measuredMs" | "applicationWaitMs" | "pairMs">,
-  time: TimeFormat = ms,
 ): readonly Stage[] {
   const stages = stageKeys([entry.stages]).map((key): Stage => {
     const span = stageMs(entry, key);
@@ -82,15 +81,15 @@ export function stagesOf(
     // Under the emulator, the last reply may come seconds before the fault.
     const label =
       key === "detectMs" && entry.pairMs !== undefined ? "last reply to detection" : usual;
-    const members = key === "recoverMs" ? membersIn(entry.stages, time) : "";
+    const members = key === "recoverMs" ? membersIn(entry.stages) : "";
     return {
       key,
-      text: `${label} ${span === null ? "not seen" : time(span, 1)}${members}`,
+      text: `${label} ${span === null ? "not seen" : formatMs(span)}${members}`,
       ms: span,
     };
   });
   if (stages.every((stage) => stage.ms === null)) return [];
   const rest = (entry.measuredMs ?? 0) - sum(stages.map((stage) => stage.ms));
   if (rest < UNEXPLAINED_MIN_MS) return stages;
-  return [...stages, { key: UNEXPLAINED, text: `${UNEXPLAINED} ${time(rest, 1)}`, ms: rest }];
+  return [...stages, { key: UNEXPLAINED, text: `${UNEXPLAINED} ${formatMs(rest)}`, ms: rest }];
 }

@@ -50,7 +50,10 @@ export function findingLines(story: Story): readonly StoryLine[] {
     ...optional("prose", story.timing),
     ...story.reads.flatMap((read) => [
       ...exchange(read, read.finding),
-      ...optional("quote", !read.isWhole && read.usualReply && `usually: ${read.usualReply}`),
+      ...optional(
+        "quote",
+        !read.isWhole && read.usualReply && `for another write: ${read.usualReply}`,
+      ),
     ]),
   ];
 }

@@ -16,7 +16,7 @@ import { drFacts, drWarnings } from "./dr.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { failoverFacts } from "./failovers.ts";
 import { causeAmong, crashText, figuresOf, isExpectedViolation, strictnessOf } from "./figures.ts";
-import { counted, instant, labelOfKey, ms, type TimeFormat, whole } from "./format.ts";
+import { counted, formatMs, instant, labelOfKey, whole } from "./format.ts";
 import { groupBy } from "./lists.ts";
 import { ownCallErrors, ownCallsFact } from "./own-calls.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
@@ -53,13 +53,13 @@ export interface SummaryView {
   readonly details: readonly Fact[];
 }
 
-export function summaryView(document: VerdictDocument, time: TimeFormat = ms): SummaryView {
+export function summaryView(document: VerdictDocument): SummaryView {
   const { seed, bed, operations, proxy, commit, isCold } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
   const isStack = usesServices(bed);
-  const view = worst === null ? null : recoveryView(worst, isStack, isCold, time);
+  const view = worst === null ? null : recoveryView(worst, isStack, isCold);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
     setting: `seed ${seed}, bed ${bed}, ${subjectOf(document)}`,
@@ -78,17 +78,15 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
       ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
     ],
     failovers: failoverFacts([document]),
-    recoveries: slowestRecoveries(document).map((entry) =>
-      recoveryView(entry, isStack, isCold, time),
-    ),
+    recoveries: slowestRecoveries(document).map((entry) => recoveryView(entry, isStack, isCold)),
     vms: vmFacts(document),
     worst: view && {
       ...view,
       downtime: gated(view.downtime, "maxDowntimeMs"),
-      facts: view.facts.map((fact) => returnOf(document, fact, time)),
+      facts: view.facts.map((fact) => returnOf(document, fact)),
     },
     ...mainFigures(document),
-    worstLatency: worstLatency(document, time).map((fact) => gated(fact, "maxWriteLatencyMs")),
+    worstLatency: worstLatency(document).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
     warnings: warningsOf(document),
     details: [
@@ -103,6 +101,7 @@ export function summaryView(document: VerdictDocument, time: TimeFormat = ms): S
         {
           label: "operations",
           value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
+          ...(info > 0 && { detail: "a write that got a 500 or no reply is indeterminate" }),
         },
         passedChecks(document),
       ]),
@@ -243,7 +242,7 @@ function lostWrites(document: VerdictDocument): Fact {
   }
   const details = [
     ...(givenUp === undefined ? [] : [`${whole(givenUp)} given up`]),
-    oldestMs === null ? SEE_ABOVE : `acknowledged up to ${ms(oldestMs)} before the loss`,
+    oldestMs === null ? SEE_ABOVE : `acknowledged up to ${formatMs(oldestMs)} before the loss`,
     ...(isUnchecked ? ["further losses were not checked"] : []),
   ];
   // A loss that the scenario or a forced promotion accepts is still a loss.
@@ -307,7 +306,7 @@ function gates({ gates: results = [] }: VerdictDocument): readonly Fact[] {
 function outages({ unavailableByDesign = [] }: VerdictDocument): readonly Fact[] {
   return unavailableByDesign.map(({ fromMs, durationMs, why }) => ({
     label: "unavailable",
-    value: `by design for ${ms(durationMs)} from ${instant(fromMs)}: ${why}`,
+    value: `by design for ${formatMs(durationMs)} from ${instant(fromMs)}: ${why}`,
     tone: "unknown",
   }));
 }
@@ -324,7 +323,7 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
   const lost = split.sides.find(({ host }) => host === split.discarded);
   if (lost !== undefined)
     parts.unshift(`${counted(lost.acknowledged, "write")} of ${lost.host} discarded`);
-  const duration = split.durationMs === undefined ? "" : ` for ${ms(split.durationMs)}`;
+  const duration = split.durationMs === undefined ? "" : ` for ${formatMs(split.durationMs)}`;
   const since = `from ${instant(split.fromMs)}${duration}${split.isResolved ? ", later resolved" : ""}`;
   return [{ label: "split brain", value: `${since}: ${parts.join("; ")}`, tone: "unknown" }];
 }
@@ -333,7 +332,8 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
 function writeLatency({ calmWriteMs, recovery, isCold }: VerdictDocument): readonly Fact[] {
   if (calmWriteMs === undefined || recovery.some((entry) => "writeLatencyMs" in entry)) return [];
   const { n, p50, p95 } = calmWriteMs;
-  const value = p50 === null || p95 === null ? "unknown" : `p50 ${ms(p50)}, p95 ${ms(p95)}`;
+  const value =
+    p50 === null || p95 === null ? "unknown" : `p50 ${formatMs(p50)}, p95 ${formatMs(p95)}`;
   return [
     {
       label: "write latency",
@@ -349,7 +349,7 @@ function systemFigures({ system }: VerdictDocument): readonly Fact[] {
   const facts = Object.entries(others).map(([key, value]): Fact => {
     const label = labelOfKey(key);
     if (value === null) return unknown(label, "not measured");
-    return { label, value: key.endsWith("Ms") ? ms(value) : value.toLocaleString("en-US") };
+    return { label, value: key.endsWith("Ms") ? formatMs(value) : value.toLocaleString("en-US") };
   });
   if (typeof flushesPerCommit !== "number") return facts;
   const kib = ((mirroredBytesPerCommit ?? 0) / 1_024).toFixed(1);

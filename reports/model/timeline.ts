@@ -6,6 +6,7 @@
 import * as v from "valibot";
 import { isErrorLine } from "../../harness/check/logs/error-lines.ts";
 import { pausesIn } from "../../harness/check/recovery/pauses.ts";
+import { faultsOf } from "../../harness/check/shared/events.ts";
 import { CALL_STATES, type CallPeriod } from "../../harness/record/own-calls.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
@@ -33,6 +34,8 @@ export interface QuorumSpan extends Span {
 
 export interface FaultSpan extends Span {
   readonly label: string;
+  /** From 1, as checks and stories count the faults. */
+  readonly number?: number;
 }
 
 export interface Moment {
@@ -84,6 +87,7 @@ export function timelineOf(
   const endUs = (rows.find(({ event }) => event?.what === "teardown") ?? rows.at(-1))?.at ?? 0;
   const shown = rows.filter(({ at }) => at <= endUs);
   const end = seconds(Math.max(endUs, watchedToUs));
+  const numberOf = faultNumbers(events);
   return {
     isStack,
     start: 0,
@@ -91,7 +95,7 @@ export function timelineOf(
     hosts: processes.hosts,
     states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),
     quorum: processes.services.flatMap((service, lane) => quorumSpans(shown, service, lane, end)),
-    faults: faultSpans(shown, end, isStack),
+    faults: faultSpans(shown, end, isStack, numberOf),
     auditPauses: [
       ...pausesIn(events).map(({ from, to }) => ({ from: seconds(from), to: seconds(to) })),
       ...auditPauses(events),
@@ -108,7 +112,20 @@ export function timelineOf(
         return { at: seconds(at), host: who, text, isError: isErrorLine(text) };
       }),
     log: rows.filter(({ noise }) => noise === null || noise === "log"),
-    story: storyOf(shown, isStack),
+    story: storyOf(shown, isStack, numberOf),
+  };
+}
+
+type NumberOf = (fault: RunEvent) => number | null;
+
+function faultNumbers(events: readonly RunEvent[]): NumberOf {
+  const faults = faultsOf(events.filter((event) => typeof event["atInjectUs"] === "number"));
+  return (event) => {
+    const index = faults.findIndex(
+      ({ fault, target, at }) =>
+        at === event["atInjectUs"] && fault === event["fault"] && target === event["target"],
+    );
+    return index < 0 ? null : index + 1;
   };
 }
 
@@ -122,8 +139,8 @@ function ownCallsIn(events: readonly RunEvent[]): Timeline["ownCalls"] {
   return periods.map(({ from, to, state }) => ({ from: seconds(from), to: seconds(to), state }));
 }
 
-function storyOf(rows: readonly Row[], isStack: boolean): readonly Row[] {
-  const tell = createStory(isStack);
+function storyOf(rows: readonly Row[], isStack: boolean, numberOf: NumberOf): readonly Row[] {
+  const tell = createStory(isStack, numberOf);
   const told = rows.flatMap((row) => {
     const text = row.event === null ? null : tell(row.event, row);
     return text === null ? [] : { ...row, text };
@@ -183,19 +200,26 @@ function auditPauses(events: readonly RunEvent[]): readonly Span[] {
   return start === undefined ? [] : [{ from: seconds(start.at), to: seconds(audit.at) }];
 }
 
-function faultSpans(rows: readonly Row[], end: number, isStack: boolean): readonly FaultSpan[] {
-  const spans: { label: string; step: unknown; from: number; to: number }[] = [];
+function faultSpans(
+  rows: readonly Row[],
+  end: number,
+  isStack: boolean,
+  numberOf: NumberOf,
+): readonly FaultSpan[] {
+  const spans: (FaultSpan & { step: unknown; to: number })[] = [];
   for (const { at, event, mark } of rows) {
     if (event?.what !== "fault") continue;
     const label = faultLabel(wordOf(event.fault), wordOf(event.target), isStack);
     const { step } = event;
     const now = seconds(at);
     if (event.state === "injected") {
-      spans.push({ label, step, from: now, to: mark === "command" ? now : end });
+      const number = numberOf(event);
+      const to = mark === "command" ? now : end;
+      spans.push({ label, ...(number !== null && { number }), step, from: now, to });
     } else {
       const open = spans.findLast((span) => span.label === label && span.step === step);
       if (open !== undefined) open.to = Math.min(open.to, now);
     }
   }
-  return spans.map(({ label, from, to }) => ({ label, from, to }));
+  return spans.map(({ step: _step, ...span }) => span);
 }

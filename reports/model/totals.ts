@@ -4,7 +4,7 @@ import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { ReportedRun } from "./details.ts";
 import { figuresOf, longestOf, spanOf } from "./figures.ts";
-import { roundedMs } from "./format.ts";
+import { formatMs } from "./format.ts";
 
 /** By verdict, then by downtime. */
 export function worstFirst(runs: readonly ReportedRun[]): readonly ReportedRun[] {
@@ -23,12 +23,11 @@ export function caveatsOf(runs: readonly VerdictDocument[]): readonly string[] {
   return [...new Set(runs.flatMap((run) => figuresOf(run).caveats.map(({ kind }) => kind)))];
 }
 
-/** Rounded to its resolution. */
 export function longestDowntime(runs: readonly VerdictDocument[]): string {
   const worst = longestOf(runs.flatMap(({ recovery }) => recovery));
   return worst === null || worst.brokenRule !== undefined
     ? "not measured"
-    : roundedMs(spanOf(worst), worst.resolutionMs);
+    : formatMs(spanOf(worst));
 }
 
 /** The scenario stops the service on purpose, so its downtime says nothing about failover. */

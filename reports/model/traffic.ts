@@ -2,7 +2,7 @@
  * Reduces a run's history of client operations, of any length, to a bounded series of latency and
  * throughput for the report's charts. As in Jepsen, the outcome `info` means indeterminate.
  */
-import { percentile } from "../../harness/check/shared/stats.ts";
+import { median, percentile } from "../../harness/check/shared/stats.ts";
 import type { HistoryLine, Micros } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
 import type { Span } from "./timeline.ts";
@@ -93,9 +93,9 @@ class Buckets {
       to: (first + index + 1) * width,
       perSecond: { ok: ok / width, fail: fail / width, info: info / width },
       byNode: Object.fromEntries([...served].map(([node, count]) => [node, count / width])),
-      writeP50Ms: percentile(writeMs, 0.5),
+      writeP50Ms: median(writeMs),
       writeMaxMs: percentile(writeMs, 1),
-      readP50Ms: percentile(readMs, 0.5),
+      readP50Ms: median(readMs),
     }));
   }
 

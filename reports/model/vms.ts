@@ -4,7 +4,7 @@ import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
 import { longestOf } from "./figures.ts";
-import { counted, ms, whole } from "./format.ts";
+import { counted, formatMs, whole } from "./format.ts";
 
 /** One line for each VM. Empty if the run had only one. */
 export function vmFacts({ vms = [], recovery }: VerdictDocument): readonly Fact[] {
@@ -13,7 +13,7 @@ export function vmFacts({ vms = [], recovery }: VerdictDocument): readonly Fact[
     const parts = [
       verdict,
       level === null ? "started unprotected" : `level ${level}`,
-      `downtime ${downtime === null ? "unknown" : ms(downtime)}`,
+      `downtime ${downtime === null ? "unknown" : formatMs(downtime)}`,
       ...(peakBlocks === undefined ? [] : [`diverged ${counted(peakBlocks, "block")}`]),
       ...(lost.acknowledged > 0 ? [`${whole(lost.acknowledged)} lost`] : []),
     ];

@@ -4,7 +4,7 @@ import type { Summary } from "../../harness/check/shared/stats.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { BatchSummary, Timings } from "../model/batch.ts";
-import { clipped } from "../model/format.ts";
+import { clipped, msFigure, whole } from "../model/format.ts";
 import { stageKeys, stageLabel } from "../model/stages.ts";
 import { plainText } from "../support/escape.ts";
 import { type Screen, wrap } from "../support/screen.ts";
@@ -28,7 +28,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     "",
     ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
     ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),
-    "  write latency: p50 of the median run, p95 and max of the worst run",
+    "  write latency: p50 over the runs' p50, p95 and max of the worst run",
     `  downtime: each run's longest; ${summary.endless} never ended and count as infinite`,
     ...remark(summary.coarse, "measured coarsely, counted at the upper bound"),
     ...remark(summary.overloaded, "ran on an overloaded machine"),
@@ -62,14 +62,14 @@ function timingTable(heading: string, timings: Timings): readonly string[] {
     ),
     ...(timings.peakBlocks.n === 0
       ? []
-      : [tableRow("peak divergence, blocks", timings.peakBlocks, 0)]),
+      : [tableRow("peak divergence, blocks", timings.peakBlocks, whole)]),
     "",
   ];
 }
 
-function tableRow(label: string, { n, p50, p95, max }: Summary, digits = 1): string {
+function tableRow(label: string, { n, p50, p95, max }: Summary, figure = msFigure): string {
   const word = (value: number): string =>
-    value === Number.POSITIVE_INFINITY ? "no end" : value.toFixed(digits);
+    value === Number.POSITIVE_INFINITY ? "no end" : figure(value);
   const cells = [p50, p95, max].map((value) =>
     (value === null ? "unknown" : word(value)).padStart(9),
   );

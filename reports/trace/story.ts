@@ -11,7 +11,7 @@ import { faultLabel } from "./stack-words.ts";
 import { type Description, isCommand, noiseOf } from "./words.ts";
 
 type Phrases = Readonly<Record<string, string>>;
-/** @param who the reporting process, such as `Host a` */
+/** @param who the reporting process, such as `Host a`; for a fault its name, such as `Fault 4` */
 type Teller = (event: RunEvent, who: string) => string | undefined;
 
 const CLAIMS: Phrases = {
@@ -28,7 +28,17 @@ const VM: Phrases = {
   stopped: "stops the VM",
 };
 
-const RESYNC: Phrases = { started: "starts to resync its peer", done: "has resynced its peer" };
+/** A pool has no quorum service: its hosts claim a VM on the shared storage. */
+const POOL_CLAIMS: Phrases = {
+  sent: "claims the VM on the shared storage",
+  granted: "holds the claim on the VM",
+};
+
+/** The copying may start long after the hosts have become the resync's source and target. */
+const RESYNC: Phrases = {
+  started: "starts to copy blocks to its peer",
+  done: "has resynced its peer",
+};
 
 const LOCKSTEP: Phrases = {
   on: "keeps the VM's memory in step with its peer",
@@ -37,7 +47,7 @@ const LOCKSTEP: Phrases = {
 };
 
 /** States that last a few milliseconds, or that another sentence already tells. */
-const PASSING = ["starting", "pre-elected", "resync-source", "resync-target"];
+const PASSING = ["starting", "pre-elected"];
 
 function phraseOf(phrases: Phrases, key: unknown): string | undefined {
   return Object.hasOwn(phrases, wordOf(key)) ? phrases[wordOf(key)] : undefined;
@@ -50,7 +60,7 @@ function byState(phrases: Phrases): Teller {
   };
 }
 
-function tellFault(event: RunEvent): string | undefined {
+function tellFault(event: RunEvent, who: string): string | undefined {
   const fault = wordOf(event["fault"]);
   const target = wordOf(event["target"]);
   const isHealed = event["state"] === "healed";
@@ -58,7 +68,7 @@ function tellFault(event: RunEvent): string | undefined {
   if (isHealed) return `Healed: ${fault} of ${target}`;
   // The phrases are singular, and a target such as `a and b, a first` is several hosts.
   const phrase = /[ ,]/.test(target) ? undefined : FAULT_WORDS.get(fault)?.phrase;
-  return `Fault: ${phrase === undefined ? `${fault} of ${target}` : `${target} ${phrase} (${fault})`}`;
+  return `${who}: ${phrase === undefined ? `${fault} of ${target}` : `${target} ${phrase} (${fault})`}`;
 }
 
 const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
@@ -74,7 +84,7 @@ const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
     `The system did not recover in time: ${plainHosts(wordOf(event["hosts"]))}`,
   audit: (event) => `The copies are compared: ${wordOf(event["why"])}`,
   suspect: (event, who) => `${who} loses contact with its peer: ${wordOf(event["why"])}`,
-  claim: byState(CLAIMS),
+  claim: (event, who) => byState("from" in event ? CLAIMS : POOL_CLAIMS)(event, who),
   vm: byState(VM),
   resync: byState(RESYNC),
   lockstep: byState(LOCKSTEP),
@@ -101,8 +111,8 @@ const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
 
 /** In place of the above, for the services of a compose file. */
 const STACK_TELLERS: Readonly<Partial<Record<string, Teller>>> = {
-  fault: ({ fault, target, state }) =>
-    `${state === "healed" ? "Healed" : "Fault"}: ${faultLabel(wordOf(fault), wordOf(target), true)}`,
+  fault: ({ fault, target, state }, who) =>
+    `${state === "healed" ? "Healed" : who}: ${faultLabel(wordOf(fault), wordOf(target), true)}`,
   redundancy: (event) =>
     event["isRedundant"] === true ? "Every service is up" : "Not every service is up",
   audit: (event, who) => (event["isSkipped"] === true ? undefined : TELLERS["audit"]?.(event, who)),
@@ -115,9 +125,11 @@ const SUBJECTS: Phrases = { announce: "route", unfollowed: "route", state: "stat
 /**
  * Returns a function from each event, in order, to its sentence, or to null for protocol detail.
  * A problem or a command always gets a sentence.
+ * @param numberOf of a fault's event; null shows none
  */
 export function createStory(
   isStack = false,
+  numberOf: (event: RunEvent) => number | null = () => null,
 ): (event: RunEvent, described: Description) => string | null {
   const tellers = isStack ? { ...TELLERS, ...STACK_TELLERS } : TELLERS;
   const last = new Map<string, string>();
@@ -131,7 +143,8 @@ export function createStory(
     const isProcess = source !== "harness" && source !== "invariant";
     const who = nameOf(source, "quorum") === null ? source : source.replace(" ", " service ");
     const teller = Object.hasOwn(tellers, what) ? tellers[what] : undefined;
-    const told = teller?.(event, who.charAt(0).toUpperCase() + who.slice(1));
+    const name = what === "fault" ? `fault ${numberOf(event) ?? ""}`.trim() : who;
+    const told = teller?.(event, name.charAt(0).toUpperCase() + name.slice(1));
     if (told === undefined) return mark === null ? null : `${isProcess ? `${who}: ` : ""}${text}.`;
     const vm = textIn(event, "vm");
     const subject = phraseOf(SUBJECTS, what);

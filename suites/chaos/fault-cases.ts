@@ -161,7 +161,7 @@ export const CASES: {
     healed: ["undelay b>a/mgmt"],
     target: "all (mgmt)",
     ineffective: { leaksOn: "b>a/mgmt" },
-    why: /1 links slowed, but no delay was observed on b>a\/mgmt/,
+    why: /1 link slowed, but no delay was observed on b>a\/mgmt/,
   },
   "blank-disk": {
     spec: { fault: "blank-disk", on: "standby" },

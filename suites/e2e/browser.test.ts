@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import t, { type Test } from "tap";
 import { renderReport } from "../../reports/html/report.ts";
+import { commandHere } from "../chaos/cli/here.ts";
 import { RELEASED, storeStaleRead } from "../reports/sample-runs.ts";
 import { launchBrowser, NEEDS_BROWSER, openFile } from "../support/browser.ts";
 
@@ -62,7 +63,7 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
     t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
 
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
-  t.match(story[0], `Fault: ${MARKUP} of b.`);
+  t.match(story[0], `Fault 1: ${MARKUP} of b.`);
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
   await page.getByText("All recorded events").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");
@@ -105,4 +106,15 @@ await t.test("reports in Chromium", NEEDS_BROWSER, async (t) => {
   t.teardown(() => browser.close());
   await t.test("one run", (t) => checkOneRun(t, browser, one));
   await t.test("many runs", (t) => checkManyRuns(t, browser, many));
+  await t.test("the file that `report` writes has the terminal's batch", async (t) => {
+    const line = "run smoke/partition-* --bed sim --max-downtime 250ms";
+    const { out } = await commandHere(folder, ...line.split(" "));
+    const written = await commandHere(folder, "report");
+    const { page, problems } = await openFile(browser, join(folder, written.out.trim()));
+    t.equal(await page.locator("h1:visible").innerText(), "FAIL 2 runs");
+    const downtimes = out.match(/(?<=\d\/1 +)[\d,]+ ms/g) ?? [];
+    t.equal(downtimes.length, 2);
+    for (const downtime of downtimes) t.match(await page.innerText(".overview"), downtime);
+    t.same(problems, []);
+  });
 });

@@ -202,7 +202,7 @@ await t.test("a comparison of levels leads with what carries over to real server
   const [mirrored, checkpointed] = runs.map(({ verdict }) => renderVerdict(verdict, SCREEN));
   t.match(
     checkpointed,
-    /pair's time +800\.0 ms .*\n +emulator +2,100\.0 ms .*\n +downtime +3,000.*their sum, and 100/,
+    /pair's time +800 ms .*\n +emulator +2,100 ms .*\n +downtime +3,000.*their sum, and 100/,
   );
   t.notMatch(mirrored, "pair's time");
 });

@@ -23,7 +23,7 @@ const twenty = (writes: Failover["writes"]) => Array.from({ length: 20 }, () => 
 await t.test("a pass is worth its failovers, and not its writes", async (t) => {
   t.equal(
     failoverText([seriesOf(twenty({ absent: 5, whole: 3 }))]),
-    "failovers 20 (downtime 100 ms to 2,000 ms, median 1,000 ms, p95 1,900 ms); " +
+    "failovers 20 (downtime 100 ms to 2,000 ms, median 1,050 ms, p95 1,900 ms); " +
       "aimed none (all came at random instants); " +
       "interrupted 160 writes in 20 failovers (60 stored without a reply, 100 not stored); " +
       "worth a bug that shows in under 14 % of failovers could have been missed " +

@@ -63,10 +63,10 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   const flat = text.replace(/\s+/g, " ");
   for (const part of [
     "PASS level2/kill-active seed 7, bed local, level 2",
-    "level 2 downtime 249.5 ms (± 3.2 ms)",
-    "requests 12 failed, 40 indeterminate",
+    "level 2 downtime 250 ms (± 3.2 ms)",
+    "requests 52 failed (in the whole run; 40 of them may have taken effect)",
     "fault kill-host of a stages",
-    "detect 100.0 ms + arbitrate 10.0 ms + guest boot 120.0 ms + serve not seen",
+    "detect 100 ms + arbitrate 10 ms + guest boot 120 ms + serve not seen",
     "lost writes 0 (5120 of 6400 acknowledged writes read back",
     "31 blocks (40 written blocks compared: 31 known to differ, 0 silent)",
     "98.21 % (probe writes",
@@ -127,7 +127,7 @@ await t.test("a pass leads with four figures, and keeps routine remarks for --ve
   t.notMatch(text, /ran at site|linearizability|replies/);
   t.match(renderVerdict(passed, PLAIN), /ran at site.*linearizability/s);
   const more = { ...passed, operations: { ok: 1, fail: 12, info: 50 } };
-  t.match(renderVerdict(more, PLAIN), /12 failed, 50 indeterminate.*replies +52 × 503/s);
+  t.match(renderVerdict(more, PLAIN), /requests +62 failed.*50 of them.*replies +52 × 503/s);
   t.end();
 });
 
@@ -156,7 +156,7 @@ await t.test("a fail names the broken rule before any figure", (t) => {
   const text = renderVerdict({ ...PASS, verdict: "fail", checks, lost }, PLAIN);
   t.match(text, /^FAIL /);
   t.ok(text.indexOf("durability: 5120") < text.indexOf("downtime"), "the rule comes first");
-  t.match(text, /lost writes +3 \(acknowledged up to 12\.5 ms/);
+  t.match(text, /lost writes +3 \(acknowledged up to 13 ms/);
   t.end();
 });
 
@@ -174,7 +174,7 @@ await t.test("a downtime that was measured too coarsely is unknown, with the mea
   if (entry === undefined) throw new Error("the document has a recovery");
   const recovery = [{ ...entry, interruptionMs: null, resolutionMs: 40 }];
   const text = renderVerdict({ ...PASS, recovery }, PLAIN);
-  t.match(text.replace(/\s+/g, " "), /unknown \(measured 249\.5 ms ± 40\.0 ms/);
+  t.match(text.replace(/\s+/g, " "), /unknown \(measured 250 ms ± 40 ms/);
   t.end();
 });
 
@@ -242,7 +242,7 @@ await t.test("a run whose service never returned has the longest downtime", (t) 
   t.match(summary.interruptionMs, { n: 4, p50: 250, p95: Number.POSITIVE_INFINITY });
   t.match(summary, { endless: 2, coarse: 0 });
   const text = renderBatch(summary, PLAIN);
-  t.match(text, /downtime +4 +250\.0 +no end +no end\n/);
+  t.match(text, /downtime +4 +250 +no end +no end\n/);
   t.match(text, /2 never ended and count as infinite/);
   const [entry] = PASS.recovery;
   if (entry === undefined) throw new Error("the document has a recovery");

@@ -42,7 +42,7 @@ function withDowntime(ms: number | null, changes: Partial<VerdictDocument> = {})
 
 await t.test("the timeline follows a failover", async (t) => {
   const { faults, states, auditPauses, log } = timelineOf(RELEASED_EVENTS);
-  t.same(faults, [{ label: "kill-host of b", from: 3.37418, to: 6.753706 }]);
+  t.same(faults, [{ label: "kill-host of b", number: 1, from: 3.37418, to: 6.753706 }]);
   t.same(
     states.filter(({ runsVm }) => runsVm),
     [
@@ -262,9 +262,9 @@ await t.test("checks, stages and figures that reports do not know are shown by n
   const verdict = readVerdict(join(folder, "verdict.json"));
   const screen = { width: 200, colour: false, isTty: false };
   const text = renderVerdict(verdict, screen);
-  t.match(text, "replay log 20.0 ms + serve 5.0 ms + unexplained 65.0 ms");
+  t.match(text, "replay log 20 ms + serve 5.0 ms + unexplained 65 ms");
   t.match(text, "1 violated as expected, 1 of 2 passed (my-order)");
   t.match(text, /not judged +refunds \(none ran\)/);
   t.match(text, /leader changes +2\n/);
-  t.match(renderBatch(summarizeBatch([{ verdict, record: "" }]), screen), /replay log +1 +20.0/);
+  t.match(renderBatch(summarizeBatch([{ verdict, record: "" }]), screen), /replay log +1 +20 /);
 });

@@ -9,7 +9,7 @@ import { summarizeResults } from "../../reports/ci/cases.ts";
 import { overviewTable } from "../../reports/ci/overview.ts";
 import { pointOf } from "../../reports/history/builds.ts";
 import { renderReport } from "../../reports/html/report.ts";
-import { roundedMs } from "../../reports/model/format.ts";
+import { formatMs } from "../../reports/model/format.ts";
 import { medianOf } from "../../reports/model/tracked.ts";
 import { entry } from "../chaos/uses/ci/entries.ts";
 
@@ -84,11 +84,8 @@ await t.test("no worst value or median drops a run that did not recover", async 
   );
 });
 
-await t.test("a time is rounded to its resolution, but never to zero", async (t) => {
-  t.same(
-    [roundedMs(1_262.4, 76), roundedMs(219.4, 2), roundedMs(32, 200), roundedMs(Infinity, 2)],
-    ["1,260 ms", "219 ms", "30 ms", "no end"],
-  );
+await t.test("a time has tenths only below 10 ms", async (t) => {
+  t.same([1_262.4, 18.2, 0.62, Infinity].map(formatMs), ["1,262 ms", "18 ms", "0.6 ms", "no end"]);
 });
 
 await t.test("a histogram is drawn only for downtimes that differ", async (t) => {

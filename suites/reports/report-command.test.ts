@@ -16,8 +16,8 @@ await t.test("reports the latest run, with the downtime that the terminal showed
     ..."run level2/kill-active --bed sim --seed 1 --workload short".split(" "),
   );
   t.same(await commandHere(cwd, "report"), { status: 0, out: ".faultline/report.html\n", err: "" });
-  const downtimeMs = Number(/downtime +([\d.]+) ms \(± 10.0 ms/.exec(run.out)?.[1]);
-  t.match(reportIn(cwd), `>${10 * Math.round(downtimeMs / 10)} ms<`);
+  const [, downtime] = /downtime +(\d+ ms) \(± 10 ms/.exec(run.out) ?? [];
+  t.match(reportIn(cwd), `>${downtime}<`);
   t.ok(/title="block \d+: changed on [ab]"/.test(reportIn(cwd)), "the audit recorded a block map");
   t.notOk(reportIn(cwd).includes("changed on both"), "a failover does not look like a split brain");
   await commandHere(cwd, "report", ".faultline", ".faultline/runs/latest");
@@ -27,7 +27,7 @@ await t.test("reports the latest run, with the downtime that the terminal showed
 await t.test("renders a record of version 0.1.0", async (t) => {
   const page = renderReport([RELEASED]);
   for (const text of [
-    ">220 ms<",
+    ">219 ms<",
     "arbitrate 191 ms",
     "host b down",
     "has no block map",
@@ -55,16 +55,12 @@ await t.test("terminal and page both show latency, gates and warnings", async (t
   for (const text of [
     "gate exempt",
     "the guest hangs",
-    "by design for 8,000.0 ms from 3.00 s: no quorum",
+    "by design for 8,000 ms from 3.00 s: no quorum",
     "the clients ran late",
+    "p99 849 ms (10 writes, 1 unanswered)",
+    "50, the longest 49 ms at 4.90 s",
   ]) {
     t.ok(terminal.includes(text) && reportIn(cwd).includes(text), text);
-  }
-  for (const [exact, rounded] of [
-    ["p99 849.0 ms (10 writes, 1 unanswered)", "p99 849 ms (10 writes, 1 unanswered)"],
-    ["50, the longest 49.0 ms at 4.90 s", "50, the longest 50 ms at 4.90 s"],
-  ] as const) {
-    t.ok(terminal.includes(exact) && reportIn(cwd).includes(rounded), exact);
   }
   t.ok(reportIn(cwd).includes(">849 ms<"), "the latency is a headline figure");
   t.ok(renderReport([run, RELEASED]).includes("overloaded machine"), "the overview warns too");

@@ -16,7 +16,7 @@ export function alertLines(
   const paint = painter(screen);
   const width = screen.width - MARGIN.length;
   return [
-    `  ${paint(isPast === true ? "yellow" : "red", `ALERT ${code}`)}`,
+    `  ${paint(isPast === true ? "yellow" : "red", `ALERT ${code}`)}${isPast === true ? " (past event)" : ""}`,
     ...details
       .flatMap((detail) => wrap(escapeControls(detail), width))
       .map((line) => MARGIN + line),

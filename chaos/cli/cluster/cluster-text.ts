@@ -11,7 +11,7 @@ import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { factText } from "../../../reports/model/fact.ts";
-import { clipped, ms, whole } from "../../../reports/model/format.ts";
+import { clipped, formatMs, whole } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import type { FaultView } from "../../run/steps/by-hand.ts";
 import { AlertNews } from "../../uses/cluster/alerts/news.ts";
@@ -258,7 +258,7 @@ function distanceLines({ distance }: ClusterStatus): readonly string[] {
   if (distance === undefined) return [];
   const { miles, rttMs, unit } = distance;
   const length = whole(unit === "km" ? miles * KM_PER_MILE : miles);
-  return [`  distance    ${length} ${unit} between the sites, ${ms(rttMs)} round trip`];
+  return [`  distance    ${length} ${unit} between the sites, ${formatMs(rttMs)} round trip`];
 }
 
 function applicationLines(status: ClusterStatus, screen: Screen): readonly string[] {

@@ -5,7 +5,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../shared/operations.ts";
-import { summarize } from "../shared/stats.ts";
+import { median } from "../shared/stats.ts";
 
 type Span = readonly [from: Micros, to: Micros];
 
@@ -51,5 +51,5 @@ function medianMs(probes: readonly AnyOperation[], spans: readonly Span[]): numb
       end.kind === "ok" && spans.some(([from, to]) => invokedAt >= from && end.at <= to);
     return isInside ? (end.at - invokedAt) / 1_000 : [];
   });
-  return summarize(latencies).p50;
+  return median(latencies);
 }

@@ -15,6 +15,7 @@ export function Buttons({ actions }: { actions: readonly Action[] }): ComponentC
   const perform = useContext(Perform);
   if (actions.length === 0) return null;
   // Keys by position and aria-disabled keep the keyboard focus when "Kill" turns into "Start".
+  // The second click of a double click would therefore hit the opposite action, and is ignored.
   return (
     <div class="buttons">
       {actions.map((action, position) => (
@@ -24,7 +25,7 @@ export function Buttons({ actions }: { actions: readonly Action[] }): ComponentC
           class={action.request?.op === "heal" ? "heals" : ""}
           aria-label={action.title}
           aria-disabled={perform === null || action.request === null}
-          onClick={() => action.request !== null && perform?.(action)}
+          onClick={({ detail }) => detail < 2 && action.request !== null && perform?.(action)}
         >
           {action.label}
         </button>

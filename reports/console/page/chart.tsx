@@ -2,7 +2,7 @@
 import type { ComponentChild } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import UPlot from "uplot";
-import { counted, ms } from "../../model/format.ts";
+import { counted, formatMs } from "../../model/format.ts";
 import { CHART_SECONDS, type ChartView } from "../view.ts";
 import { Panel } from "./parts.tsx";
 
@@ -107,7 +107,7 @@ const TIME_SCALE: UPlot.Scale = { time: false, range: () => [-CHART_SECONDS, 0] 
 function latencyOptions(latest: Latest): UPlot.Options {
   const series: UPlot.Series = {
     points: { show: false },
-    value: (_, value: number | null) => (value === null ? "" : ms(value)),
+    value: (_, value: number | null) => (value === null ? "" : formatMs(value)),
   };
   return {
     width: 0,

@@ -4,7 +4,7 @@
  */
 import { type PageMessage, PROTOCOL, type ServerMessage, UNAUTHORIZED } from "../view.ts";
 
-export type Phase = "connecting" | "live" | "disconnected" | "unauthorized";
+export type Phase = "connecting" | "live" | "disconnected" | "stopped" | "unauthorized";
 export type Update = ServerMessage & { readonly phase: Phase };
 
 const RETRY_MS = 1_000;
@@ -26,18 +26,19 @@ export function connect(onUpdate: (update: Update) => void): (message: PageMessa
   let socket: WebSocket | undefined;
   let timer = 0;
   let watching: PageMessage | undefined;
+  let hasStopped = false;
 
   function schedule(act: () => void, afterMs: number): void {
     clearTimeout(timer);
     timer = window.setTimeout(act, afterMs);
   }
 
-  function drop(phase: Phase = "disconnected"): void {
+  function drop(phase: Phase = hasStopped ? "stopped" : "disconnected"): void {
     if (socket !== undefined) socket.onclose = null;
     socket?.close();
     clearTimeout(timer);
     onUpdate({ phase });
-    if (phase === "disconnected") schedule(open, RETRY_MS);
+    if (phase === "disconnected" || phase === "stopped") schedule(open, RETRY_MS);
   }
 
   function send(message: PageMessage): void {
@@ -49,10 +50,13 @@ export function connect(onUpdate: (update: Update) => void): (message: PageMessa
     socket = new WebSocket(`ws://${location.host}/`, [PROTOCOL, takeToken()]);
     schedule(drop, SILENCE_MS);
     socket.onopen = () => watching !== undefined && send(watching);
-    socket.onclose = ({ code }) => drop(code === UNAUTHORIZED ? "unauthorized" : "disconnected");
+    socket.onclose = ({ code }) => drop(code === UNAUTHORIZED ? "unauthorized" : undefined);
     socket.onmessage = ({ data }: MessageEvent<string>) => {
+      const message = JSON.parse(data) as ServerMessage;
+      hasStopped = message.hasStopped === true;
+      if (hasStopped) return drop();
       schedule(drop, SILENCE_MS);
-      onUpdate({ ...(JSON.parse(data) as ServerMessage), phase: "live" });
+      onUpdate({ ...message, phase: "live" });
     };
   }
 

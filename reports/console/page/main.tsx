@@ -13,7 +13,8 @@ import { Alerts, Cards, Links, Log, SitePanel, Vms } from "./panels.tsx";
 import { Badge, Panel } from "./parts.tsx";
 
 const NOTICES: Readonly<Partial<Record<Phase, ComponentChild>>> = {
-  disconnected: "Disconnected from the cluster. This page is out of date. Reconnecting…",
+  disconnected: "Disconnected from the cluster, so its state is not known. Reconnecting…",
+  stopped: "The cluster has stopped. This page reconnects if it restarts.",
   unauthorized: (
     <>
       This page needs a valid token. Open the link that <code>faultline console</code> prints, or
@@ -43,8 +44,13 @@ function App(): ComponentChild {
           {NOTICES[phase]}
         </p>
       )}
-      {cluster && chart !== undefined && (
-        <main class={isLive ? "" : "stale"}>
+      {!isLive && cluster && (
+        <main class="row">
+          <Log {...cluster} />
+        </main>
+      )}
+      {isLive && cluster && chart !== undefined && (
+        <main>
           <Panels cluster={cluster} chart={chart} onWatch={(watch) => send({ watch })} />
         </main>
       )}

@@ -5,7 +5,7 @@
 import type { ComponentChild } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { KM_PER_MILE, milesOfRtt, rttOfMiles } from "../../../harness/record/fibre.ts";
-import { whole } from "../../model/format.ts";
+import { formatMs, whole } from "../../model/format.ts";
 import type { ClusterView, Distance, LinkItem, NodeItem } from "../view.ts";
 import { Perform } from "./actions.tsx";
 import { Panel } from "./parts.tsx";
@@ -83,7 +83,7 @@ function Slider({ rttMs, routeFactor, assumedRttMs, unit }: Distance): Component
   const perMile = unit === "km" ? KM_PER_MILE : 1;
   // Once the sites have moved, the card above has the round trip that the links really give.
   const preview =
-    draft === null ? "" : ` · about ${whole(rttOfMiles(shown, routeFactor))} ms round trip`;
+    draft === null ? "" : ` · about ${formatMs(rttOfMiles(shown, routeFactor))} round trip`;
   const text = `${whole(shown * perMile)} ${unit}${preview}`;
   const apply = (miles: number): void => {
     setDraft({ miles, isSent: true });

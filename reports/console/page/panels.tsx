@@ -25,10 +25,11 @@ export function Alerts({ alerts, healAll }: ClusterView): ComponentChild {
     <Panel title="Alerts" tools={<Buttons actions={[healAll]} />}>
       <ul class="list filling alerts">
         {alerts.length === 0 && <li class="muted empty">No alerts and no active faults.</li>}
-        {alerts.map(({ message, hint, actions }) => (
-          <li key={message} class="callout unknown bar">
+        {alerts.map(({ message, hint, isPast, actions }) => (
+          <li key={message} class={`callout bar ${isPast ? "muted" : "unknown"}`}>
             <div>
-              <strong>{message}</strong>
+              <strong>{message}</strong>{" "}
+              {isPast && <Badge label="past event" colour="var(--grey)" />}
               <div class="detail">
                 {hint.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}
               </div>

@@ -74,7 +74,7 @@ await t.test("one-way cuts add up, and a narrower cut reopens nothing", async (t
     await wait(200);
     await injections.heal(older);
     t.equal(cuts.at(-1), second === "in" ? "backward" : "forward");
-    t.same(older.proof, { hasBitten: true, why: "1 links cut, each stopped traffic" });
+    t.same(older.proof, { hasBitten: true, why: "1 link cut, each stopped traffic" });
   }
 });
 

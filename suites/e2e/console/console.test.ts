@@ -33,8 +33,8 @@ await t.test("the web console", NEEDS_BROWSER, async (t) => {
   await page.goto(url);
   t.ok(await becomes(page, "healthy"));
   await up.stop();
-  t.match(await page.getByRole("alert").innerText(), "Disconnected");
-  t.ok(await button(page, "Kill host b").isDisabled());
+  t.match(await page.getByRole("alert").innerText(), "The cluster has stopped");
+  t.equal(await button(page, "Kill host b").count(), 0);
 });
 
 async function failover(t: Test, { page, cwd }: OpenConsole): Promise<void> {

@@ -36,7 +36,7 @@ await t.test("faults, distance and a frozen controller", { ...OPTIONS }, async (
 
   await page.getByLabel("Distance").press("End");
   t.ok(await shows(page, "Network", "2,000 mi"));
-  t.ok(await card(page, /round trip(4[7-9]|[5-9]\d)\./), "the links are really that long");
+  t.ok(await card(page, /round trip(4[7-9]|[5-9]\d) ms/), "the links are really that long");
   await page.getByLabel("Distance").press("Home");
   t.ok(await card(page, /round trip\d\./));
   const tooFar = new ClusterClient(join(cwd, ".faultline")).ask("distance", { miles: 1e6 });

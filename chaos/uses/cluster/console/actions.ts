@@ -1,6 +1,7 @@
 /** The web console's buttons. Each carries the request that a click sends to the cluster. */
 
-import type { Action, Request } from "../../../../reports/console/view.ts";
+import { isDeepStrictEqual } from "node:util";
+import type { Action, ClusterView, Request } from "../../../../reports/console/view.ts";
 import type { FaultView } from "../../../run/steps/by-hand.ts";
 
 interface FaultButton {
@@ -89,6 +90,13 @@ export function faultActions(
     const request = { op: "fault", fields: { fault, on }, forMs };
     return { ...titled(label), warning, request: isUp ? request : null };
   });
+}
+
+/** Whether a button of the view would send this request. */
+export function isOffered(request: Request, { sites, vms, links }: ClusterView): boolean {
+  return [...sites, ...sites.flatMap(({ nodes }) => nodes), ...vms, ...links]
+    .flatMap(({ actions }) => actions)
+    .some((action) => isDeepStrictEqual(action.request, request));
 }
 
 /** Null if there is no host to send the command to. */

@@ -4,7 +4,7 @@
  * the cluster, and `dr` is its disaster-recovery site.
  */
 
-import { percentile } from "../../../../harness/check/shared/stats.ts";
+import { median } from "../../../../harness/check/shared/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../../harness/record/dr.ts";
 import type { RealRig } from "../../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../../harness/rig/sites.ts";
@@ -18,7 +18,7 @@ import type {
   State,
 } from "../../../../reports/console/view.ts";
 import type { Fact } from "../../../../reports/model/fact.ts";
-import { counted, ms, whole } from "../../../../reports/model/format.ts";
+import { counted, formatMs } from "../../../../reports/model/format.ts";
 import type { FaultView } from "../../../run/steps/by-hand.ts";
 import { HOST_STALLED, MACHINE_BUSY } from "../alerts/recent.ts";
 import { applicationFacts } from "../application.ts";
@@ -56,10 +56,10 @@ export function clusterView(
     facts: [
       ...applicationFacts(status),
       ...memberFacts(status),
-      roundTripFact(context.rig, readings),
+      roundTripFact(context, readings),
       ...poolFacts(status),
       ...drFacts(status),
-      ...(hasVms ? [redundancyFact(status)] : systemFacts(status)),
+      ...(hasVms ? [redundancyFact(status), activeFact(status)] : systemFacts(status)),
     ],
     sites: hasVms ? [...sitesOf(status, rig), ...recoverySites(status)] : systemSites(status, rig),
     vms: vmItems(
@@ -107,6 +107,17 @@ function redundancyFact({ vms = [] }: ClusterStatus): Fact {
   };
 }
 
+export function activeFact({ vms = [] }: Pick<ClusterStatus, "vms">): Fact {
+  const served = vms.filter(({ serving, active }) => serving && active !== null);
+  const hosts = [...new Set(served.map(({ active }) => active))].sort();
+  return {
+    label: hosts.length > 1 ? "active hosts" : "active host",
+    value: hosts.join(", ") || "none",
+    detail: `serving ${served.length} of ${counted(vms.length, "VM")}`,
+    tone: served.length === vms.length ? undefined : "fail",
+  };
+}
+
 /** How many host failures a pool tolerates. Its hosts restart VMs from shared storage. */
 function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
   if (pool === undefined) return [];
@@ -118,19 +129,21 @@ function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
   ];
 }
 
-function roundTripFact({ topology, proxy }: RealRig, links: readonly LinkReading[]): Fact {
+function roundTripFact(context: LiveContext, links: readonly LinkReading[]): Fact {
+  const { topology, proxy } = context.rig;
+  const wantedMs = distanceNow(context)?.rttMs ?? 0;
   const hasSites = hasTwoSites(topology);
   const times = links
     .filter((link) =>
       hasSites ? isBetweenSites(link, topology) : topology.hosts.includes(link.listener),
     )
     .flatMap(({ rttMs }) => rttMs ?? []);
-  const median = percentile(times, 0.5);
+  const rttMs = median(times);
   return {
     label: "round trip",
-    value: median === null ? "no reply" : ms(median),
+    value: rttMs === null ? "no reply" : formatMs(rttMs),
     detail: hasSites
-      ? `measured between the sites; ${proxy} delays by whole milliseconds`
+      ? `measured; the distance needs ${formatMs(wantedMs)}, and ${proxy} delays by whole ms`
       : `between the hosts, measured through ${proxy}`,
   };
 }
@@ -143,15 +156,15 @@ function linkItem(link: LinkReading, faults: readonly FaultView[]): LinkItem {
     name: id,
     ends: [dialler, listener],
     state: isDown ? bad(state) : state === "up" ? good(state) : neutral(state),
-    detail: rttMs === null ? "" : ms(rttMs),
+    detail: rttMs === null ? "" : formatMs(rttMs),
     isDown,
     actions: faultActions(FAULT_BUTTONS.link, target, faults),
   };
 }
 
 /** The most urgent first. */
-function alertItems(
-  { vms = [], faults, alerts = [] }: ClusterStatus,
+export function alertItems(
+  { vms = [], faults, alerts = [] }: Pick<ClusterStatus, "vms" | "faults" | "alerts">,
   place: CommandPlace,
 ): readonly Alert[] {
   // "Heal all" is enabled only while a fault is active. Otherwise the hint keeps its command.
@@ -160,8 +173,9 @@ function alertItems(
   return [
     ...vms.filter(needsResolve).map(divergenceAlert),
     ...faults.filter(isActive).map(faultAlert),
-    ...alerts.map(({ code, details, hint }) => ({
+    ...alerts.map(({ code, details, hint, isPast = false }) => ({
       message: code,
+      isPast,
       hint: `${details.join("; ")}. ${withCommandsAt(withButton(hint), place)}`,
       actions: [],
     })),
@@ -195,7 +209,7 @@ function drFacts({ dr }: ClusterStatus): readonly Fact[] {
   return [
     {
       label: "DR lag",
-      value: lagMs === null ? "unknown" : `${whole(lagMs)} ms`,
+      value: lagMs === null ? "unknown" : formatMs(lagMs),
       detail: `${link}; primary ${sites.primary}, recovery ${sites.recovery}`,
       tone: isReplicating(dr) ? undefined : "unknown",
     },

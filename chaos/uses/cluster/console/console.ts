@@ -43,6 +43,8 @@ export async function startConsole(
   );
   service.consoleUrl = `http://127.0.0.1:${port || server.port}/#token=${token}`;
   return () => {
+    // Hosts in containers outlive their controller.
+    if (service.isStopped || !isContainer) pages.announceStop();
     server.close();
     pages.close();
   };

@@ -5,7 +5,7 @@ import type { Incident } from "../../../../harness/record/incidents.ts";
 import type { DivergencePoint } from "../../../../reports/console/view.ts";
 import type { Fact } from "../../../../reports/model/fact.ts";
 import { counted, seconds } from "../../../../reports/model/format.ts";
-import { aftermathFacts, gapFacts, noReplyAt } from "../../../../reports/model/incidents.ts";
+import { aftermathFacts, gapFacts } from "../../../../reports/model/incidents.ts";
 
 export function divergencePoints(
   curve: readonly CurvePoint[],
@@ -36,14 +36,13 @@ export function divergenceFacts(
 
 /**
  * What `status` gives for the last incident, so that the console shows no second value: the
- * application's downtime if it was measured, or else the guest's silence at this site.
+ * application's downtime if it was measured, or else the guest's silence.
  */
-export function lastIncidentFact(last: Incident | undefined, site: string): Fact {
+export function lastIncidentFact(last: Incident | undefined): Fact {
   if (last === undefined)
     return { label: "last incident", value: "none", detail: "no fault, failover or silence" };
-  const [headline] = gapFacts(last);
+  const [fact] = gapFacts(last);
   const hasWrites = last.pings !== undefined;
-  const fact = hasWrites ? headline : (noReplyAt(last, site) ?? headline);
   const detail = [`after ${last.causes.join(", ")}`, fact.detail ?? []].flat().join(", ");
   return { ...fact, ...(hasWrites && { label: "last downtime" }), detail };
 }

@@ -3,7 +3,7 @@
  * running cluster, pings through the link's proxy, so injected delays are included.
  */
 
-import { percentile } from "../../../../harness/check/shared/stats.ts";
+import { median } from "../../../../harness/check/shared/stats.ts";
 import type { LinkName, RealRig } from "../../../../harness/rig/rig.ts";
 import { isCut } from "../../../faults/link-cuts.ts";
 
@@ -69,7 +69,7 @@ export class LinkMeter {
     measurement.startedAt = this.#rig.now();
     measurement.isRunning = true;
     const samples = await this.#rig.roundTrips(id, PINGS).catch(() => null);
-    measurement.rttMs = samples === null ? null : percentile(samples, 0.5);
+    measurement.rttMs = samples === null ? null : median(samples);
     measurement.isRunning = false;
   }
 }

@@ -6,12 +6,18 @@
 import * as v from "valibot";
 import type { WebSocket } from "ws";
 import { HarnessError } from "../../../../harness/support/errors.ts";
-import type { ChartView, ServerMessage } from "../../../../reports/console/view.ts";
+import type {
+  ChartView,
+  ClusterView,
+  Request,
+  ServerMessage,
+} from "../../../../reports/console/view.ts";
 import { seconds } from "../../../../reports/model/format.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { ControlRequest } from "../control/control.ts";
 import type { Outcome } from "../operator.ts";
 import type { ClusterService } from "../service.ts";
+import { isOffered } from "./actions.ts";
 import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
 import { divergenceFacts, divergencePoints, lastIncidentFact } from "./incident-view.ts";
@@ -92,16 +98,25 @@ export class Pages {
     });
   }
 
+  /** Tells the pages that the cluster is gone, which a lost connection would leave open. */
+  announceStop(): void {
+    for (const { socket } of this.#pages) socket.send(encode({ hasStopped: true }));
+  }
+
   close(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
     for (const probe of this.#probes) probe.stop();
   }
 
+  #view(): ClusterView {
+    return clusterView(this.#service, this.#links.read(), this.#place);
+  }
+
   #refresh(): void {
     // Every message holds the whole state, so a slow page can skip some and nothing piles up.
     const ready = [...this.#pages].filter(({ socket }) => socket.bufferedAmount === 0);
-    const text = encode({ cluster: clusterView(this.#service, this.#links.read(), this.#place) });
+    const text = encode({ cluster: this.#view() });
     for (const page of ready) {
       if (page.shown !== text) page.socket.send(text);
       page.shown = text;
@@ -136,7 +151,7 @@ export class Pages {
     const { incidents } = this.#service;
     const last = incidents.list().findLast(({ vm }) => vm === target.vm);
     const curve = incidents.recentCurve(target.vm);
-    const { points, facts } = series.advance(now, faults, lastIncidentFact(last, target.site));
+    const { points, facts } = series.advance(now, faults, lastIncidentFact(last));
     return {
       points,
       divergence: divergencePoints(curve, now),
@@ -157,8 +172,11 @@ export class Pages {
   }
 
   /** Returns why the request failed, or null. */
-  async #perform(request: ControlRequest): Promise<string | null> {
+  async #perform(request: ControlRequest & Request): Promise<string | null> {
     try {
+      // Another page or a command may have acted while this page asked for confirmation.
+      if (request.op === "fault" && !isOffered(request, this.#view()))
+        return "not done, because its target is already down or has this fault";
       const answer = await this.#service.handle(request);
       if (request.op !== "operator") return null;
       const { proof, hint } = answer as Outcome;

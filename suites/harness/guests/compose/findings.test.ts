@@ -21,9 +21,7 @@ const BOOT = [
 
 await t.test("the stages name the members that a takeover waited for", async (t) => {
   const stages = { ...NO_STAGES, recoverMs: 900, ...memberStagesOf(BOOT, 100_000, 1_000_000) };
-  const shown = stagesOf({ stages, measuredMs: 900 }, (ms) => `${ms} ms`).filter(
-    ({ ms }) => ms !== null,
-  );
+  const shown = stagesOf({ stages, measuredMs: 900 }).filter(({ ms }) => ms !== null);
   t.same(
     shown.map(({ text }) => text),
     ["application recovery 900 ms (db 600 ms, then app 300 ms)"],

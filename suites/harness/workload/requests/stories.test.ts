@@ -69,7 +69,7 @@ await t.test("a half-done write has its request, its time, each read and the rem
   a.http:11  read-ledger: absent
     > GET http://cluster/ledger/ID
     < 404 []
-    usually: 200 ["ID"]
+    for another write: 200 ["ID"]
   Commit all parts of the write in one transaction. If they are in several
   stores, record the intent first, and finish or undo it at the start.`,
   );

@@ -1,5 +1,5 @@
 /** Measures several subjects in turns, so that a ratio cancels the drift of the machine's speed. */
-import { summarize } from "../../../../harness/check/shared/stats.ts";
+import { median } from "../../../../harness/check/shared/stats.ts";
 import { type FigureOptions, figure, type Row } from "../row.ts";
 
 /** One value for each subject in each round. An extra first round warms caches and compilers. */
@@ -27,7 +27,7 @@ export function medianAndRange(
 ): Row {
   const shown = (value: number | null): string =>
     value?.toFixed(options.decimals ?? 0) ?? "unknown";
-  const median = `${shown(summarize(values).p50)} ${options.unit}`.trim();
-  const found = `${median} (${shown(Math.min(...values))} to ${shown(Math.max(...values))})`;
+  const middle = `${shown(median(values))} ${options.unit}`.trim();
+  const found = `${middle} (${shown(Math.min(...values))} to ${shown(Math.max(...values))})`;
   return { ...figure(what, values, options), found };
 }
