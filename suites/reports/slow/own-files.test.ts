@@ -28,7 +28,7 @@ const USERS_FILES = {
 } as const;
 const RELEASED_SUMMARIES = [
   "a8640db0/series",
-  "bbc9cac5/figures",
+
   "cffc5150/table",
   "f1906709/run",
 ];

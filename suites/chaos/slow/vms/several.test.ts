@@ -74,7 +74,11 @@ await t.test("each VM is checked and reported on its own", async (t) => {
   t.match(recheckRun(folder, folder), { verdict: "pass", stored: { isSame: true } });
   const verdict = readVerdict(`${folder}/verdict.json`);
   const { vms, recoveries } = summaryView(verdict);
-  t.match(vms, [{ value: /downtime \d\d\./ }, { value: /downtime \d\d\d\./ }], "only vm2 rebooted");
+  t.match(
+    vms,
+    [{ value: /downtime \d\d ms/ }, { value: /downtime \d\d\d ms/ }],
+    "only vm2 rebooted",
+  );
   t.same(
     recoveries.map(({ fault }) => fault),
     ["kill-host of a; slowest VM: vm2"],
