@@ -215,7 +215,7 @@ await t.test("a missing unit is the condition, unless every unit gives a no", as
   const dir = t.testdir({ load: csvOf("Value", 300, times(48, 3e8)) });
   t.match(await ask(dir, FLAGS), { status: 2, answer: /: no if "Value" is in bytes/ }, "a mirror");
   t.match(
-    await ask(dir, `${FLAGS} --rtt 5,30ms`),
+    await ask(dir, FLAGS.replace("30ms", "5,30ms")),
     { status: 2, answer: /no if "Value"/ },
     "a range",
   );

@@ -160,16 +160,17 @@ await t.test("the link alone is sized for a copy that applies writes in order", 
 });
 
 await t.test("a yes holds on slow disks, unless their flush time is given", async (t) => {
-  const line = "limits --bed sim --json --rtt 20ms --rate 80MB/s --objective rpo<15m".split(" ");
-  const decisionWith = async (...flags: string[]) =>
+  const line = "limits --bed sim --json --rtt 20ms --objective rpo<15m".split(" ");
+  const decisionOf = async (...flags: string[]) =>
     (JSON.parse((await commandHere(t.testdir({}), ...line, ...flags)).out) as Findings).recovery
       ?.decision;
+  const decisionWith = (...flags: string[]) => decisionOf("--rate=80MB/s", ...flags);
   const open = await decisionWith();
   t.has(open, { answer: "undecided", doubt: "flush" });
   const withinMs = open?.yesWithinFlushMs ?? 0;
   t.has(await decisionWith(`--flush=${withinMs}ms`), { answer: "yes" }, "the condition holds");
   t.notMatch(await decisionWith(`--flush=${withinMs + 1}ms`), { answer: "yes" });
-  t.has(await decisionWith("--rate=102MB/s"), {
+  t.has(await decisionOf("--rate=102MB/s"), {
     condition: "no, unless your disks flush in under 1 ms",
   });
   t.has(await decisionWith("--flush=1ms"), { answer: "yes" });
