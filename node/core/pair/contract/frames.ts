@@ -177,8 +177,8 @@ export type PeerBody =
        */
       readonly favoursPeer: boolean;
       /**
-       * How long the sender's flushes take. Absent unless its disk is slow or stalled, when the
-       * hosts compare their disks before giving one up (rule P35).
+       * How long the sender's flushes take. Absent below half of `slowDiskMs`. The hosts compare
+       * their disks before giving one up (rule P35).
        */
       readonly flushMs?: number | undefined;
     }

@@ -70,18 +70,27 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
   const header = damagedMetadata.find((name) => HEADER_NAMES.some((known) => known === name));
   disk.readBack(header === undefined ? null : `the ${header} reads back wrong`);
   if (damagedMetadata.length > 0) restoreMetadata(host, damagedMetadata);
-  // While either disk is slow, the hosts compare current flush times (rule P35).
-  const needsMeasurement = disk.lateFor > 0 || peerFlushMs(host) > 0;
-  const isTestWriteDue =
-    disk.commits.size === 0 && (needsMeasurement || host.now - disk.answeredAt >= TEST_WRITE_AFTER);
-  if (host.pages.length === 0 && isTestWriteDue)
+  if (host.pages.length === 0 && isTestWriteDue(host))
     persistMetadata(host, host.pageNext, { kind: "nothing" });
+  validation.lastCommit = disk.lastCommit;
   validation.unverified = Math.max(0, validation.unverified - (result.next - slice.first));
   validation.cursor =
     result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }
       : { index: (cursor.index + 1) % config.volumes.length, lba: 0 };
   if (result.corrupt.length > 0) requestRepairs(host, slice.volume, result.corrupt);
+}
+
+/**
+ * While either disk is slow, the hosts compare current flush times (rule P35). Any commit gives one,
+ * and a test write between a guest's writes would delay the next by a whole flush.
+ */
+function isTestWriteDue(host: HostState): boolean {
+  const { disk, validation, policy } = host;
+  if (disk.commits.size > 0) return false;
+  const needsMeasurement = disk.lateFor > 0 || peerFlushMs(host) >= policy.slowDiskMs;
+  const isIdle = disk.lastCommit === validation.lastCommit;
+  return (needsMeasurement && isIdle) || host.now - disk.answeredAt >= TEST_WRITE_AFTER;
 }
 
 /** Any commit writes the damaged sectors again, from the store's copy in memory. */

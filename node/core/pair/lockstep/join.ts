@@ -135,10 +135,11 @@ function barrierIfDue(host: HostState, { session, vm, lockstep }: Joining): void
       host.now < lockstep.barrierAt
     )
       return;
-    lockstep.beginBarrier(host.handshake.roundTrip, host.now);
+    lockstep.beginBarrier(host.handshake.roundTrip, host.mirror, host.now);
   }
   if (lockstep.phase !== "barrier") return;
   if (!isQuiescent(host, vm) || lockstep.exec < vm.last) {
+    lockstep.writesCompleted(host.mirror.completed, host.now);
     if (host.now < lockstep.barrierAt) return;
     markCoverage(host, "meeting-in-vain");
     lockstep.barrierMissed(host.now);

@@ -20,7 +20,7 @@ import { InputLog } from "./input-log.ts";
 import { MachineCopy } from "./machine-copy.ts";
 import { JOIN_WAIT } from "./protection.ts";
 
-/** How long a barrier may pause input before it is abandoned. */
+/** How long a barrier may pause input without progress before it is abandoned. */
 const BARRIER_MAX: Milliseconds = 100;
 /** After each abandoned barrier the limit grows by `BARRIER_MAX`, at most this many times. */
 const BARRIER_EXTENSIONS = 4;
@@ -43,6 +43,16 @@ const SMALL_MEMORY_ENTRIES = 32;
 interface HeldReceipts {
   readonly cause: number;
   readonly marks: readonly ReceiveMark[];
+}
+
+/** The numbers of the VM's last complete write, and of its last write. */
+interface Writes {
+  readonly completed: number;
+  readonly lastWrite: number;
+}
+
+interface Barrier extends Writes {
+  readonly limit: Milliseconds;
 }
 
 export class ActiveLockstep {
@@ -71,6 +81,8 @@ export class ActiveLockstep {
   readonly comparison: Readonly<Comparison> = new Comparison();
   readonly #held: HeldReceipts[] = [];
   #missedBarriers = 0;
+  /** The barrier's time limit, and the writes that it found in flight and still waits for. */
+  #barrier: Barrier = { limit: 0, completed: 0, lastWrite: 0 };
   #behindSince: Instant | null = null;
   #stalledSince: Instant | null = null;
   /** The entry that writes are waiting for the standby to execute, and the time so far. */
@@ -120,11 +132,24 @@ export class ActiveLockstep {
     return copy === undefined || (copy.after === this.copiedAfterEntry && copy.pagesLeft === 0);
   }
 
-  beginBarrier(roundTrip: Milliseconds, now: Instant): void {
+  beginBarrier(roundTrip: Milliseconds, { completed, lastWrite }: Writes, now: Instant): void {
     this.phase = "barrier";
     const pause = BARRIER_MAX * (1 + Math.min(this.#missedBarriers, BARRIER_EXTENSIONS));
     // The standby's acknowledgement of the last entry takes a round trip, behind any queue.
-    this.barrierAt = now + pause + Math.max(3 * roundTrip, this.copy.delay);
+    const limit = pause + Math.max(3 * roundTrip, this.copy.delay);
+    this.#barrier = { limit, completed, lastWrite };
+    this.barrierAt = now + limit;
+  }
+
+  /**
+   * Restarts the barrier's time limit when one of its writes completes. New input would have waited
+   * behind those writes too, and on slow disks no fixed time suffices for them.
+   */
+  writesCompleted(upTo: number, now: Instant): void {
+    const completed = Math.min(upTo, this.#barrier.lastWrite);
+    if (completed <= this.#barrier.completed) return;
+    this.#barrier = { ...this.#barrier, completed };
+    this.barrierAt = now + this.#barrier.limit;
   }
 
   barrierMissed(now: Instant): void {

@@ -75,7 +75,11 @@ export class DiskHealth {
   silentFor: Milliseconds = 0;
   /** Time since the peer's disk was last about as slow as this one, or slower. */
   outpacedFor: Milliseconds = Number.POSITIVE_INFINITY;
+  /** The token of the latest commit. */
+  lastCommit = 0;
   #lastSlowFlush: Milliseconds = 0;
+  /** The latest flush, unless this disk is `SPEED_UP_MIN` times as fast as any slow one. */
+  #nearlySlowFlush: Milliseconds = 0;
   #graceUsed: Milliseconds = 0;
   #token = 0;
   readonly #slowMs: Milliseconds;
@@ -98,9 +102,9 @@ export class DiskHealth {
     return this.#slowFor + (this.silentFor >= this.#slowMs ? this.silentFor : 0);
   }
 
-  /** How long a flush takes while the disk is slow or stalled; otherwise 0. */
+  /** How long a flush takes. 0 while any slow disk would be worth giving up for this one. */
   get flushMs(): Milliseconds {
-    if (this.lateFor === 0) return 0;
+    if (this.lateFor === 0) return Math.round(this.#nearlySlowFlush);
     return Math.round(Math.max(this.#slowFor > 0 ? this.#lastSlowFlush : 0, this.silentFor));
   }
 
@@ -120,6 +124,7 @@ export class DiskHealth {
 
   submitted(token: number, continuation: Continuation, now: Instant): void {
     this.#timed ??= { token, at: now };
+    this.lastCommit = token;
     if (this.commits.size === 0) this.silentFor = 0;
     this.commits.set(token, continuation);
   }
@@ -127,10 +132,13 @@ export class DiskHealth {
   completed(token: number, now: Instant): void {
     this.commits.delete(token);
     if (this.silentFor >= this.#slowMs) this.#lastSlowFlush = this.silentFor;
+    if (SPEED_UP_MIN * this.silentFor >= this.#slowMs) this.#nearlySlowFlush = this.silentFor;
     this.#slowFor =
       this.silentFor >= this.#slowMs ? this.lateFor : Math.max(0, this.#slowFor - this.silentFor);
     if (this.#timed?.token === token) {
-      if (now - this.#timed.at < this.#slowMs) this.#slowFor = 0;
+      const tookMs = now - this.#timed.at;
+      if (tookMs < this.#slowMs) this.#slowFor = 0;
+      if (SPEED_UP_MIN * tookMs < this.#slowMs) this.#nearlySlowFlush = 0;
       this.#timed = null;
     }
     this.silentFor = 0;
@@ -160,6 +168,7 @@ export class DiskHealth {
     this.readError = null;
     this.commits.clear();
     this.#slowFor = 0;
+    this.#nearlySlowFlush = 0;
     this.#timed = null;
     this.probation.begin(now);
   }

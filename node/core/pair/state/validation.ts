@@ -20,6 +20,8 @@ export class ValidationState {
   cursor: { readonly index: number; readonly lba: Lba } = { index: 0, lba: 0 };
   /** Blocks that the scrub's rate allows it to read. */
   credit = 0;
+  /** The disk's latest commit when the previous check ended. */
+  lastCommit = 0;
   /** Addresses that the scrub has yet to cover without its rate limit. */
   unverified = 0;
   /** On a resync source: the dirty blocks, and how long their number has not changed. */

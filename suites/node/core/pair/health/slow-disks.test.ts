@@ -45,6 +45,8 @@ await t.test("both disks stay in service while neither is much faster", async (t
   const cases: Record<string, Disks> = {
     "the active host's is slower": { a: always(200), b: always(150) },
     "the standby's is slower": { a: always(150), b: always(200) },
+    "only the standby's counts as slow": { a: always(80), b: always(120) },
+    "only the active host's counts as slow": { a: always(120), b: always(80) },
     "one starts later": { a: (ms) => (ms < 500 ? 1 : 150), b: always(150) },
     "one recovers a little earlier": {
       a: (ms) => (ms < 2_000 ? 150 : 1),
@@ -62,6 +64,7 @@ await t.test("both disks stay in service while neither is much faster", async (t
 
 await t.test("a disk that is much slower than the other is given up", async (t) => {
   t.equal(firstToDrop({ a: always(1), b: always(150) }), "b");
+  t.equal(firstToDrop({ a: always(60), b: always(150) }), "b");
   t.equal(firstToDrop({ a: always(120), b: always(500) }), "b");
   t.equal(firstToDrop({ a: always(500), b: always(120) }), "a");
   t.equal(firstToDrop({ a: (ms) => (ms < 1_500 ? 150 : 1), b: always(150) }), "b", "a recovered");
