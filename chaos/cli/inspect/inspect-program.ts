@@ -12,7 +12,7 @@ import { JSON_ONLY, OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from ".
 
 const CHECK_HELP = `
 Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
-gzipped (docs/reference/check.md). A truncated history never passes. A run
+as .gz (docs/reference/check.md). A truncated history never passes. A run
 folder is checked again and compared with its stored verdict; with --model, its
 history is checked against that model instead.
 

@@ -1,22 +1,23 @@
-/** Reads users' text files: UTF-8 or UTF-16, plain or gzipped, from a file, a pipe or stdin. */
+/**
+ * Reads users' text from a file, a pipe or stdin. It is UTF-8, unless a byte order mark says UTF-16,
+ * and gzipped if its name ends in `.gz`.
+ */
 
-import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
-import { addAbortSignal, pipeline } from "node:stream";
-import { StringDecoder } from "node:string_decoder";
-import { setImmediate, setTimeout as sleep } from "node:timers/promises";
+import { closeSync, constants, createReadStream, fstatSync, openSync, readSync } from "node:fs";
+import { Socket } from "node:net";
+import { addAbortSignal, pipeline, type Readable } from "node:stream";
 import { getSystemErrorMap } from "node:util";
 import { createGunzip, gunzipSync } from "node:zlib";
 import { UsageError } from "../usage-error.ts";
 
 export const MIB = 1_048_576;
+const GZIPPED = /\.gz$/i;
+const UTF_16_BY_MARK: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
 const CHUNK_BYTES = 65_536;
 const POLL_MS = 2;
-const CORRUPT_GZIP = "the gzip data is truncated or corrupt";
-/** How long a named pipe may lack a writer, and how long a synchronous read may block. */
-const PIPE_WAIT_MS = 1_000;
 
 export interface ReadOptions {
-  /** Applies both before and after decompression. */
+  /** Applies after decompression. */
   readonly maxBytes: number;
   readonly signal?: AbortSignal;
 }
@@ -27,196 +28,126 @@ export interface ReadOptions {
  * @throws UsageError "cannot read <path>: <reason>", or the abort error of `signal`
  */
 export async function readText(path: string, { maxBytes, signal }: ReadOptions): Promise<string> {
-  const content = new Content(maxBytes);
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of chunksOf(path, signal)) {
+    size += chunk.length;
+    if (size > maxBytes) throw unreadable(path, tooLarge(maxBytes));
+    chunks.push(chunk);
+  }
+  return requireText(path, textOf(Buffer.concat(chunks.splice(0))));
+}
+
+/** Like `readText`, in pieces, for text that may not fit into memory. */
+export async function* streamText(path: string, signal?: AbortSignal): AsyncGenerator<string> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  for await (const chunk of chunksOf(path, signal)) {
+    decoder ??= decoderOf(chunk);
+    yield decoder.decode(chunk, { stream: true });
+  }
+}
+
+/** Like `readText`, without stdin. */
+export function readTextSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): string {
+  const bytes = readBytesSync(path, { maxBytes });
+  let text: string;
   try {
-    if (path === "-" || path === "/dev/stdin") {
-      if (signal !== undefined) addAbortSignal(signal, process.stdin);
-      for await (const chunk of process.stdin) content.add(chunk as Buffer);
-    } else {
-      for (const _ of fill(content, path)) await sleep(POLL_MS, undefined, { signal });
+    text = textOf(GZIPPED.test(path) ? gunzipSync(bytes, { maxOutputLength: maxBytes }) : bytes);
+  } catch (error: unknown) {
+    throw unreadable(path, error instanceof RangeError ? tooLarge(maxBytes) : error);
+  }
+  return requireText(path, text);
+}
+
+/**
+ * Like `readTextSync`, but neither decompresses nor decodes. `readFileSync` has no size limit, and
+ * ignores Ctrl-C and SIGTERM for ever at a named pipe without a writer.
+ */
+export function readBytesSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): Buffer {
+  let file: number | undefined;
+  try {
+    file = open(path);
+    const chunks: Buffer[] = [];
+    for (let size = 0; size <= maxBytes; ) {
+      const chunk = nextChunk(file);
+      if (chunk.length === 0) return Buffer.concat(chunks);
+      size += chunk.length;
+      chunks.push(chunk);
     }
-    return content.text();
+    throw tooLarge(maxBytes);
+  } catch (error: unknown) {
+    throw unreadable(path, error);
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
+/** Whether the bytes decode without an error or a zero character. */
+export function isText(bytes: Buffer): boolean {
+  return !/[\0\ufffd]/.test(textOf(bytes));
+}
+
+/** A parser's error at the first line would not name the cause. */
+function requireText(path: string, text: string): string {
+  if (!text.startsWith("\u001f") && !text.slice(0, 2).includes("\0")) return text;
+  const why =
+    "it is not text. A gzipped file must be named .gz, and UTF-16 needs a byte order mark";
+  throw unreadable(path, new Error(why));
+}
+
+function textOf(bytes: Buffer): string {
+  return decoderOf(bytes).decode(bytes);
+}
+
+/** It drops the byte order mark. */
+function decoderOf(start: Buffer): InstanceType<typeof TextDecoder> {
+  return new TextDecoder(UTF_16_BY_MARK[start.toString("hex", 0, 2)] ?? "utf-8");
+}
+
+async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {
+  try {
+    const source = streamOf(path);
+    if (signal !== undefined) addAbortSignal(signal, source);
+    // The reader of the last stream gets the errors of both.
+    yield* GZIPPED.test(path) ? pipeline(source, createGunzip(), () => undefined) : source;
   } catch (error: unknown) {
     throw signal?.aborted === true ? error : unreadable(path, error);
   }
 }
 
-/**
- * Like `readText`, without stdin. Signal handlers cannot run meanwhile, so a slow pipe is refused.
- *
- * @throws UsageError "cannot read <path>: <reason>"
- */
-export function readTextSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): string {
-  return readWhole(path, maxBytes, (content) => content.text());
+function streamOf(path: string): Readable {
+  if (path === "-" || path === "/dev/stdin") return process.stdin;
+  const fd = open(path);
+  // As Node does for stdin: a file stream could not abort its read of a pipe.
+  return fstatSync(fd).isFIFO()
+    ? new Socket({ fd, writable: false })
+    : createReadStream(path, { fd });
 }
 
-/** Like `readTextSync`, but neither decompresses nor decodes. */
-export function readBytesSync(path: string, { maxBytes }: Pick<ReadOptions, "maxBytes">): Buffer {
-  return readWhole(path, maxBytes, (content) => content.bytes());
+/** Does not wait for the writer of a named pipe. */
+function open(path: string): number {
+  const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const stats = fstatSync(file);
+  if (stats.isFile() || stats.isFIFO()) return file;
+  closeSync(file);
+  throw new Error(stats.isDirectory() ? "it is a directory" : "it is a device, not a file");
 }
 
-/** Whether the bytes are UTF-8 or UTF-16, without a zero character. */
-export function isText(bytes: Buffer): boolean {
-  return !/[\0\ufffd]/.test(new TextDecoder(encodingOf(bytes)).decode(bytes));
-}
-
-function readWhole<Result>(path: string, maxBytes: number, take: (all: Content) => Result): Result {
-  const content = new Content(maxBytes);
-  try {
-    for (const waitedMs of fill(content, path)) {
-      if (waitedMs > PIPE_WAIT_MS) throw new Error("the pipe was not closed within a second");
+/** Waits while a pipe has a writer, but no data. */
+function nextChunk(file: number): Buffer {
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  for (;;) {
+    try {
+      return Buffer.from(buffer.subarray(0, readSync(file, buffer)));
+    } catch (error: unknown) {
+      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
     }
-    return take(content);
-  } catch (error: unknown) {
-    throw unreadable(path, error);
   }
 }
 
-/**
- * Reads a file or pipe in pieces, for text that may not fit into memory.
- *
- * @throws UsageError "cannot read <path>: <reason>", or the abort error of `signal`
- */
-export async function* streamText(path: string, signal?: AbortSignal): AsyncGenerator<string> {
-  const chunks = chunksOf(path, signal);
-  try {
-    const { value: first = Buffer.alloc(0) } = await chunks.next();
-    const all = (async function* () {
-      yield first;
-      yield* chunks;
-    })();
-    // The reader of the last stream gets the errors of both.
-    const plain: AsyncIterable<Buffer> = isGzip(first)
-      ? pipeline(all, createGunzip(), () => undefined)
-      : all;
-    let decode: ((bytes: Buffer) => string) | undefined;
-    for await (const bytes of plain) {
-      decode ??= decoderOf(encodingOf(bytes));
-      yield decode(bytes);
-    }
-  } catch (error: unknown) {
-    if (signal?.aborted === true) throw error;
-    const isCorrupt = (error as NodeJS.ErrnoException).code?.startsWith("Z_") === true;
-    throw unreadable(path, isCorrupt ? new Error(CORRUPT_GZIP) : error);
-  } finally {
-    await chunks.return(undefined);
-  }
-}
-
-/** For UTF-8, `StringDecoder` is the faster of the two. */
-function decoderOf(encoding: string): (bytes: Buffer) => string {
-  const narrow = new StringDecoder();
-  const wide = new TextDecoder(encoding);
-  return (bytes) =>
-    encoding === "utf-8" ? narrow.write(bytes) : wide.decode(bytes, { stream: true });
-}
-
-async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Buffer, undefined> {
-  for (const piece of piecesOf(path)) {
-    await (typeof piece === "number" ? sleep(POLL_MS) : setImmediate());
-    signal?.throwIfAborted();
-    if (typeof piece !== "number") yield piece;
-  }
-}
-
-/** Reads without blocking. Whenever a pipe has no data yet, yields the time spent so far. */
-function* fill(content: Content, path: string): Generator<number> {
-  for (const piece of piecesOf(path, (bytes) => content.checkSize(bytes))) {
-    if (typeof piece === "number") yield piece;
-    else content.add(piece);
-  }
-}
-
-/** The bytes as they come. While a pipe has none, the time spent so far. */
-function* piecesOf(path: string, checkSize?: (bytes: number) => void): Generator<Buffer | number> {
-  let hasData = false;
-  const start = performance.now();
-  const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const stats = fstatSync(file);
-    if (stats.isDirectory()) throw new Error("it is a directory");
-    if (!stats.isFile() && !stats.isFIFO()) throw new Error("it is a device, not a file");
-    checkSize?.(stats.size);
-    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-    for (;;) {
-      const length = readAvailable(file, buffer);
-      const waitedMs = performance.now() - start;
-      hasData ||= (length ?? 0) > 0;
-      if (length === null) yield waitedMs;
-      else if (length > 0) yield Buffer.from(buffer.subarray(0, length));
-      else if (stats.isFile() || hasData) return;
-      else if (waitedMs < PIPE_WAIT_MS) yield waitedMs;
-      else throw new Error("nothing was written to the pipe");
-    }
-  } finally {
-    closeSync(file);
-  }
-}
-
-function readAvailable(file: number, buffer: Buffer): number | null {
-  try {
-    return readSync(file, buffer);
-  } catch (error: unknown) {
-    if ((error as NodeJS.ErrnoException).code === "EAGAIN") return null;
-    throw error;
-  }
-}
-
-/** The bytes read so far, bounded in size. */
-class Content {
-  size = 0;
-  readonly #chunks: Buffer[] = [];
-  readonly #maxBytes: number;
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
-  }
-
-  checkSize(bytes: number): void {
-    if (bytes > this.#maxBytes) throw this.#tooLarge();
-  }
-
-  add(chunk: Buffer): void {
-    this.size += chunk.length;
-    this.checkSize(this.size);
-    this.#chunks.push(chunk);
-  }
-
-  bytes(): Buffer {
-    return Buffer.concat(this.#chunks.splice(0));
-  }
-
-  text(): string {
-    const bytes = this.#decompress(this.bytes());
-    // TextDecoder drops the byte order mark.
-    return new TextDecoder(encodingOf(bytes)).decode(bytes);
-  }
-
-  #decompress(bytes: Buffer): Buffer {
-    if (!isGzip(bytes)) return bytes;
-    try {
-      return gunzipSync(bytes, { maxOutputLength: this.#maxBytes });
-    } catch (cause: unknown) {
-      if (cause instanceof RangeError) throw this.#tooLarge();
-      throw new Error(CORRUPT_GZIP, { cause });
-    }
-  }
-
-  #tooLarge(): Error {
-    return new Error(`it is larger than the limit of ${this.#maxBytes / MIB} MiB`);
-  }
-}
-
-function isGzip([first, second]: Buffer): boolean {
-  return first === 0x1f && second === 0x8b;
-}
-
-/** Without a byte order mark, UTF-16 shows as a zero byte beside the first ASCII character. */
-function encodingOf([first, second]: Buffer): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
+function tooLarge(maxBytes: number): Error {
+  return new Error(`it is larger than the limit of ${maxBytes / MIB} MiB`);
 }
 
 /** Describes a file error without its code and system call: "permission denied". */
@@ -227,5 +158,7 @@ export function reasonOf(error: unknown): string {
 
 function unreadable(path: string, error: unknown): UsageError {
   const name = path === "-" ? "standard input" : path;
-  return new UsageError(`cannot read ${name}: ${reasonOf(error)}`, "Check the path and the file.");
+  const isGzipError = (error as NodeJS.ErrnoException).code?.startsWith("Z_") === true;
+  const reason = isGzipError ? "the gzip data is truncated or corrupt" : reasonOf(error);
+  return new UsageError(`cannot read ${name}: ${reason}`, "Check the path and the file.");
 }

@@ -7,6 +7,7 @@ import { closeSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import t from "tap";
+import { cellsOf } from "../../../../harness/support/input/csv.ts";
 import { readDuration } from "../../../../harness/support/input/duration.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { MIB, readText, readTextSync } from "../../../../harness/support/input/text-file.ts";
@@ -14,45 +15,63 @@ import { MIB, readText, readTextSync } from "../../../../harness/support/input/t
 const LIMIT = { maxBytes: MIB };
 const TEXT = "title: Zürich 🌍\n";
 
-await t.test("every encoding gives the same text, plain or gzipped", async (t) => {
+await t.test("a byte order mark gives the encoding, and the name the compression", async (t) => {
   const file = join(t.testdir(), "file");
-  for (const text of [TEXT, `\ufeff${TEXT}`]) {
-    const wide = Buffer.from(text, "utf16le");
-    for (const bytes of [Buffer.from(text), wide, Buffer.from(wide).swap16()]) {
-      writeFileSync(file, bytes);
-      t.equal(readTextSync(file, LIMIT), TEXT);
-      writeFileSync(file, gzipSync(bytes));
-      t.equal(await readText(file, LIMIT), TEXT);
-    }
+  const marked = `\ufeff${TEXT}`;
+  const wide = Buffer.from(marked, "utf16le");
+  for (const bytes of [Buffer.from(TEXT), Buffer.from(marked), wide, Buffer.from(wide).swap16()]) {
+    writeFileSync(file, bytes);
+    writeFileSync(`${file}.gz`, gzipSync(bytes));
+    for (const path of [file, `${file}.gz`])
+      t.same([readTextSync(path, LIMIT), await readText(path, LIMIT)], [TEXT, TEXT]);
   }
 });
 
 await t.test("unreadable files are refused with the reason", async (t) => {
   const large = Buffer.alloc(MIB + 1, "a");
-  const folder = t.testdir({ large, packed: gzipSync(large), cut: gzipSync(TEXT).subarray(0, 15) });
-  execFileSync("mkfifo", [join(folder, "pipe")]);
+  const folder = t.testdir({
+    large,
+    unnamed: gzipSync(TEXT),
+    unmarked: Buffer.from(TEXT, "utf16le"),
+    "packed.gz": gzipSync(large),
+    "cut.gz": gzipSync(TEXT).subarray(0, 15),
+  });
   for (const [name, reason] of Object.entries({
     large: /limit of 1 MiB/,
-    packed: /limit of 1 MiB/,
-    cut: /truncated/,
-    pipe: /nothing was written/,
+    "packed.gz": /limit of 1 MiB/,
+    unnamed: /must be named \.gz/,
+    unmarked: /needs a byte order mark/,
+    "cut.gz": /truncated/,
     ".": /is a directory/,
     "large/x": /not a directory/,
     absent: /no such file/,
   })) {
     await t.rejects(readText(join(folder, name), LIMIT), reason, name);
+    t.throws(() => readTextSync(join(folder, name), LIMIT), reason, name);
   }
 });
 
 await t.test("a pipe is read until it closes or the read is aborted", async (t) => {
   const pipe = join(t.testdir(), "pipe");
   execFileSync("mkfifo", [pipe]);
+  t.equal(readTextSync(pipe, LIMIT), "", "without a writer, nothing blocks");
   const writer = openSync(pipe, "r+");
   await t.rejects(readText(pipe, { ...LIMIT, signal: AbortSignal.timeout(10) }), /aborted/);
   const reading = readText(pipe, LIMIT);
   writeSync(writer, TEXT);
   closeSync(writer);
   t.equal(await reading, TEXT);
+});
+
+await t.test("a cell of CSV keeps its separators and doubled quotes", async (t) => {
+  t.same(cellsOf(`a, "b,c" ,"","5 ""MB""",""""," cut`, ","), [
+    "a",
+    "b,c",
+    "",
+    '5 "MB"',
+    '"',
+    "cut",
+  ]);
 });
 
 await t.test("durations", (t) => {

@@ -1,4 +1,8 @@
-/** Reads the dates of a file's reports, whose order of year, month and day depends on the locale. */
+/**
+ * Reads the dates of a file's reports. By default `iostat`, `sar` and perfmon write them in the
+ * machine's locale, which the file does not name. A library needs that name, and a reader of ISO
+ * times alone would refuse those tools' usual output. The same holds for the clocks of stamps.ts.
+ */
 import { DAY_MS } from "../../../../../reports/limits/load.ts";
 
 const MONTHS = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ");

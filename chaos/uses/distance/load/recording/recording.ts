@@ -130,7 +130,9 @@ function linesOf(text: string): string[] {
 
 function readerOf(opening: string, table: Table, stated: Stated): Reader {
   if (opening.includes("\0"))
-    table.refuse("is not text. Convert it with sar -d -p -f <file>, or relog <file> -f csv");
+    table.refuse(
+      "is not text. Convert it with sar -d -p -f <file>, or relog <file> -f csv. A gzipped file must be named .gz, and UTF-16 needs a byte order mark",
+    );
   if (/"(?:sysstat|disk_device)"/.test(opening)) return new IostatJsonReader(table);
   if (PERFMON_HEAD.test(opening)) return new PerfmonReader(table);
   const plain = isSysstat(opening) ? null : plainReaderOf(linesOf(opening), table, stated);

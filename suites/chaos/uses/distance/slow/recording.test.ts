@@ -42,7 +42,6 @@ const read = (t: Test, content: string | Buffer, options: Partial<RecordingFile>
 await t.test("every format gives the same samples, and counts a write once", async (t) => {
   const files = {
     iostat: IOSTAT,
-    gzipped: gzipSync(IOSTAT),
     "UTF-16": Buffer.from(`\ufeff${IOSTAT.replaceAll("\n", "\r\n")}`, "utf16le"),
     "decimal commas": IOSTAT.replaceAll(".", ","),
     "wrapped names": IOSTAT.replaceAll("dm-0", "data-logs\n"),
@@ -69,6 +68,14 @@ await t.test("every format gives the same samples, and counts a write once", asy
       name,
     );
   }
+});
+
+await t.test("a gzipped file opens by its name", async (t) => {
+  const packed = gzipSync(IOSTAT);
+  const folder = t.testdir({ "load.gz": packed, "cut.gz": packed.subarray(0, 60) });
+  const { recording } = await readRecording({ file: "load.gz" }, folder);
+  t.same(recording.bytesPerSecond, [2 ** 20, 3 * 2 ** 20]);
+  await t.rejects(readRecording({ file: "cut.gz" }, folder), /gzip data is truncated/);
 });
 
 await t.test("separate disks are added only on request, and layers never", async (t) => {
@@ -164,7 +171,7 @@ await t.test("a file that cannot be trusted is refused with the cause", async (t
     [[30, 20, 10].map((second) => iostatReport(second, 1)).join(""), /out of order/],
     [PERFMON.replaceAll("Write", "Read"), /has no counter/],
     [PERFMON.replace("1048576.0", "1,048"), /separators/],
-    [gzipSync(IOSTAT).subarray(0, 60), /gzip data is truncated/],
+    [gzipSync(IOSTAT), /must be named \.gz/],
     ["", /is empty/],
   ] as const)
     await t.rejects(read(t, content), cause);
