@@ -2,9 +2,10 @@
  * Looks up the variables of a `.http` request file in the environment files of VS Code and
  * JetBrains, such as `http-client.env.json`.
  */
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import type * as Jsonc from "jsonc-parser";
 import type { Inputs } from "./inputs.ts";
-import { entriesOf, parseJson } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 
 export interface Setting {
@@ -29,9 +30,10 @@ const SHARED = "$shared";
 const LOCAL_NAMES = ["local", "localhost", "dev", "development"];
 const REMOTE_HOST = /(?:^|\/\/)(?!127\.|0\.0\.0\.0)[\w-]+(?:\.[\w-]+)+(?:[:/]|$)/;
 const SECRET_NAME = /pass|secret|token|key|auth/i;
-/** A string, or else a comment or a trailing comma, which VS Code allows. */
-const JSONC_EXTRA = /("(?:[^"\\]|\\.)*")|\/\/.*|\/\*[\s\S]*?\*\//g;
-const TRAILING_COMMA = /("(?:[^"\\]|\\.)*")|,(?=\s*[\]}])/g;
+/** As VS Code reads its settings. */
+const LENIENT = { allowTrailingComma: true, allowEmptyContent: true };
+
+const load = createRequire(import.meta.url);
 
 /** Reads the files only when a variable is not defined in the request file. */
 export class Environments {
@@ -80,25 +82,37 @@ function readEnvironments(
   use: Line,
   inputs: Inputs,
 ): ReadonlyMap<string, Environment> {
+  // Loaded from node_modules, since its UMD module does not work inside a bundle.
+  const { findNodeAtLocation, parseTree } = load("jsonc-parser") as typeof Jsonc;
   const all = new Map<string, Environment>();
   for (const { name: file, key, isPrivate } of FILES) {
     const path = nearest(folder, file, inputs);
     if (path === undefined) continue;
-    const content = inputs.text(path).replace(JSONC_EXTRA, "$1");
-    const json = parseJson(content.replace(TRAILING_COMMA, "$1") || "{}");
-    if (json === undefined) throw mistake(use, `${path} is not valid JSON`, "Correct that file.");
-    for (const [name, variables] of entriesOf(key ? new Map(entriesOf(json)).get(key) : json)) {
-      if (typeof variables !== "object") continue;
+    const content = inputs.text(path);
+    const errors: Jsonc.ParseError[] = [];
+    const root = parseTree(content, errors, LENIENT);
+    if (errors.length > 0) throw mistake(use, `${path} is not valid JSON`, "Correct that file.");
+    for (const [name, variables] of membersOf(root && findNodeAtLocation(root, key ? [key] : []))) {
+      if (variables.type !== "object") continue;
       const environment: Environment = all.get(name) ?? new Map();
       all.set(name, environment);
-      for (const [variable, value] of entriesOf(variables)) {
+      for (const [variable, { type, value, offset, length }] of membersOf(variables)) {
+        if (type === "object" || type === "array" || type === "null") continue;
         const isSecret = isPrivate || SECRET_NAME.test(variable);
-        const text = typeof value === "string" ? value : JSON.stringify(value);
-        if (typeof value !== "object") environment.set(variable, { text, isSecret });
+        // A number keeps the digits that the file has.
+        const text = type === "string" ? String(value) : content.slice(offset, offset + length);
+        environment.set(variable, { text, isSecret });
       }
     }
   }
   return all;
+}
+
+function membersOf(object: Jsonc.Node | undefined): readonly (readonly [string, Jsonc.Node])[] {
+  const properties = object?.type === "object" ? (object.children ?? []) : [];
+  return properties.flatMap(({ children: [name, value] = [] }) =>
+    value === undefined ? [] : [[String(name?.value), value] as const],
+  );
 }
 
 /** Looks in the folder and above it, but not above the root of its repository. */

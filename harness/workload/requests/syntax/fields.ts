@@ -2,7 +2,9 @@
  * Reads one value out of a request or a reply: a header, the body, or a value in JSON or HTML. The
  * variables and `# @expect` rules of a `.http` request file use it.
  */
-import { jsonOf, keysOf, textOfValue, valueAt } from "./json.ts";
+import { createRequire } from "node:module";
+import type * as Html from "htmlparser2";
+import { jsonOf, keysOf, textAt, textOfValue, valueAt } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { ReplyField } from "./scripts.ts";
 
@@ -18,9 +20,7 @@ export type FieldReader = (message: Message) => string | undefined;
 /** The XPath by which a form's CSRF token is found: `//input[@name='csrf']/@value`. */
 const ATTRIBUTE_PATH = /^\/\/(\w+)\[@([\w-]+)\s*=\s*["']([^"']*)["']\]\/@([\w-]+)$/;
 
-const ATTRIBUTE = /([\w:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"'>]+))/g;
-/** How templates escape the characters of Base64 and of a URL. */
-const ENTITY = /&(?:amp|#(x[\da-f]{1,4}|\d{1,5}));/gi;
+const load = createRequire(import.meta.url);
 
 /** @throws HarnessError BAD_SCENARIO for a path that does not name one value */
 export function fieldReader(field: ReplyField, use: Line): FieldReader {
@@ -40,17 +40,19 @@ export function valueReader({ section, path }: ReplyField, use: Line): (it: Mess
   throw mistake(use, `the path ${path} is not supported`, "Name one value, as in $.items[0].id.");
 }
 
+/**
+ * Each write may need a form's token. `linkedom` builds a tree on the same parser, which takes
+ * 32 ms instead of 2 ms for a page of 100 kB, and would hold up the clients.
+ */
 function attributeIn(html: string, xpath: RegExpExecArray): string | undefined {
-  const [, tag, key = "", value, wanted = ""] = xpath;
-  for (const [element] of html.matchAll(new RegExp(`<${tag}\\s[^<>]*>`, "gi"))) {
-    const attributes = new Map(
-      [...element.matchAll(ATTRIBUTE)].map(([, name, ...texts]) => [name, texts.join("")]),
-    );
-    if (attributes.get(key) === value) return attributes.get(wanted)?.replace(ENTITY, characterOf);
-  }
-  return undefined;
-}
-
-function characterOf(_entity: string, code: string | undefined): string {
-  return code === undefined ? "&" : String.fromCodePoint(Number(`0${code}`));
+  const [, tag = "", key = "", value, wanted = ""] = xpath;
+  // Loaded here, since most files have no such path.
+  const { Parser } = load("htmlparser2") as typeof Html;
+  const matches: Readonly<Record<string, string>>[] = [];
+  const onopentag = (name: string, attributes: Readonly<Record<string, string>>): void => {
+    if (name === tag.toLowerCase() && attributes[key.toLowerCase()] === value)
+      matches.push(attributes);
+  };
+  new Parser({ onopentag }).end(html);
+  return textAt(matches[0], [wanted.toLowerCase()]);
 }
