@@ -99,6 +99,14 @@ export function sumOf(numbers: readonly Json[]): Json {
   return numberOf([top, bottom]);
 }
 
+/** The sign of `a - b`, without rounding. Undefined unless both texts are numbers. */
+export function compareNumbers(a: string, b: string): number | undefined {
+  const left = parseFraction(a);
+  const right = parseFraction(b);
+  if (left === null || right === null) return undefined;
+  return Math.sign(Number(left[0] * right[1] - right[0] * left[1]));
+}
+
 function parseFraction(text: string): Fraction | null {
   if (HEXADECIMAL.test(text)) return [BigInt(text), 1n];
   const [, digits, decimals = "", exponent = "0"] = DECIMAL.exec(text) ?? [];

@@ -6,11 +6,13 @@
 import { invariant } from "../../../../node/core/invariant.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
+import type { Sent } from "../syntax/conditions.ts";
 import { isSecretName } from "../syntax/credentials.ts";
-import { objectionTo } from "../syntax/expectations.ts";
+import { objectionTo, unmatchedRules } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
+import type { Line } from "../syntax/mistake.ts";
 import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts";
 import { type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
@@ -79,6 +81,8 @@ export class Application {
   readonly #done = new Set<Request>();
   /** Those that are sent again when the login has expired. */
   readonly #logins = new Set<Request>();
+  /** A write has succeeded with a reply in which each path matched something. */
+  #hasMatchedPaths = false;
   #running: Promise<Exchange | null> | null = null;
   #loggedInAt = Number.NEGATIVE_INFINITY;
 
@@ -149,7 +153,7 @@ export class Application {
   ): Promise<Exchange> {
     const { id, drawn, picked, done: doneBefore, mayBeComplete } = submission;
     const { writes, write } = this.file;
-    let missing: Reference | undefined;
+    let missing: Line | undefined;
     this.writesSent += 1;
     for (;;) {
       const request = writes[submission.done] ?? write;
@@ -163,6 +167,7 @@ export class Application {
       if (failure?.kind === "fail") submission.mayBeComplete = mayBeComplete;
       if (failure === null) submission.done += 1;
       if (failure === null && submission.done < count) continue;
+      this.#hasMatchedPaths ||= failure === null && missing === undefined;
       // A refusal does not undo the requests before it.
       const isPartial = failure !== null && submission.done > doneBefore;
       const ending = isPartial ? { ...failure, kind: "info" as const } : failure;
@@ -292,14 +297,17 @@ export class Application {
     const base = { request, id, values, picked: new Map<Part, string>() };
     const lackingInRequest = this.#pick(request, "request", sent, base.picked);
     if ("error" in reply) return { ...base, reply: null, failure: reply };
-    const error = this.#objectionTo(reply, request);
+    const error = this.#objectionTo(reply, request, base);
     if (error !== null) {
       // A write may have been stored before a 5xx, a redirect or an error in the body.
       const isRefused = reads.length === 0 || (reply.status >= 400 && reply.status < 500);
       const kind = isRefused ? "fail" : "info";
       return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
-    const missing = this.#pick(request, "response", reply, base.picked) ?? lackingInRequest;
+    const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
+    const [unmatched] = isOnTrial ? unmatchedRules(reply, request.expectation) : [];
+    const lackingInReply = this.#pick(request, "response", reply, base.picked);
+    const missing = lackingInReply ?? lackingInRequest ?? unmatched;
     const doubt = request === write ? this.#doubtAbout(reply, id, base.picked) : undefined;
     return { ...base, reply, failure: null, missing, doubt };
   }
@@ -336,20 +344,22 @@ export class Application {
     return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
   }
 
-  #objectionTo(reply: HttpReply, request: Request): string | null {
+  #objectionTo(reply: HttpReply, request: Request, sent: Sent): string | null {
     const { expectation, method } = request;
     const target = method === "GET" || "by" in request ? undefined : formTargetOf(reply);
     const hasOwnRule = expectation.conditions.some(({ section }) => section === "headers");
     if (target === undefined || hasOwnRule || !this.file.writes.includes(request))
-      return objectionTo(reply, expectation, target !== undefined);
+      return objectionTo(reply, expectation, sent, target !== undefined);
     if (isLoginPage(target)) return `status ${reply.status} to the login page`;
     const { storedAt } = this.lessons;
     if (request === this.file.write && storedAt !== undefined && !locationsLike(storedAt)(target))
       return `status ${reply.status} to another page than usual`;
-    return objectionTo(reply, expectation, true);
+    return objectionTo(reply, expectation, sent, true);
   }
 }
 
-export function lacking({ at, text }: Reference): string {
-  return `${at}: {{${text}}} matches nothing`;
+/** @param use a variable or a rule */
+export function lacking(use: Line): string {
+  const path = "pick" in use ? `{{${use.text}}}` : `a path in "${use.text}"`;
+  return `${use.at}: ${path} matches nothing`;
 }

@@ -1,8 +1,9 @@
 /** One request of a `.http` file with its reply, and the shortened copy that a write keeps of it. */
 import { hideSecrets } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply } from "../../clients/http.ts";
+import type { Line } from "../syntax/mistake.ts";
 import type { Request } from "../syntax/request.ts";
-import type { Reference, Values } from "../syntax/variables.ts";
+import type { Values } from "../syntax/variables.ts";
 
 export interface Exchange {
   readonly request: Request;
@@ -14,8 +15,8 @@ export interface Exchange {
   readonly failure: HttpFailure | null;
   /** The values of this exchange that later requests refer to. */
   readonly picked: Values;
-  /** A value that a later request needs, and that the reply lacks. */
-  readonly missing?: Reference | undefined;
+  /** A variable of a later request that the reply lacks; until the first write, also a rule's path. */
+  readonly missing?: Line | undefined;
   /** Why the values picked from a write's reply may not lead to that write. */
   readonly doubt?: string | undefined;
   /** It was refused like a request whose login has expired. */

@@ -154,7 +154,7 @@ export class Inquiry {
     // The reply may be that of a setup that had to be sent first.
     if (reply === null || request !== this.read)
       return { status: null, holds: [], error: this.#reader.hideSecrets(failure?.error ?? "") };
-    const holds = resultsOf(reply, expectation);
+    const holds = resultsOf(reply, expectation, exchange);
     if (content) holds.push(reply.bytes?.equals(renderBytes(content, id, values)) ?? false);
     const isEmpty = isSuccess(reply.status) && !/[^\0]/.test(reply.body);
     if (failure === null) return { status: reply.status, holds, ...(isEmpty && { isEmpty }) };

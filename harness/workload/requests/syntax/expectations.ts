@@ -5,68 +5,38 @@
  */
 import { USUAL_STATUS } from "../../../check/requests/showing.ts";
 import type { HttpReply } from "../../clients/http.ts";
-import { type FieldReader, fieldReader, valueReader } from "./fields.ts";
+import { type Condition, compileCondition, type Sent } from "./conditions.ts";
 import { entriesOf, jsonOf, valueAt } from "./json.ts";
-import { type Line, mistake } from "./mistake.ts";
-
-/** One rule. `text` is as the file has it. */
-interface Condition extends Line {
-  readonly section: "body" | "headers";
-  readonly holds: (reply: HttpReply) => boolean;
-  /** Whether its path matches nothing, although the rule is not `== null`. */
-  readonly isUnmatched: (reply: HttpReply) => boolean;
-  /** The header or the value in the body that it tests. Undefined if it tests the whole body. */
-  readonly field: { readonly path: string; readonly read: FieldReader } | undefined;
-}
+import type { Line } from "./mistake.ts";
+import { statusesIn } from "./rule-grammar.ts";
+import type { Compiler } from "./variables.ts";
 
 export interface Expectation {
   /** Such as `201` or `2xx`. Empty if the request states none. */
   readonly statuses: readonly string[];
   readonly conditions: readonly Condition[];
+  /** It is that of a request that changes something, so a 207 may report a refusal. */
+  readonly isOfChange: boolean;
 }
 
-const STATUSES = /^status(?:\s*==)?((?:[\s,]+[1-5](?:\d\d|xx))+)$/;
-const CONDITION = /^(body|header\s+[\w-]+|\$\S*)\s+(==|!=|contains|lacks)\s+(.+)$/;
-const EXAMPLES =
-  'Examples: # @expect status 201 409, # @expect $.ok == true, # @expect body contains "Saved".';
+/** Multi-Status (RFC 4918): the body has a status for each part of the request. */
+const MULTI_STATUS = 207;
+const STATUS_OF_PART = /<(?:[\w.-]+:)?status\b[^<>]*>\s*HTTP\/[\d.]+\s+(\d{3})/g;
 
 /** @throws HarnessError BAD_SCENARIO */
-export function parseExpectation(lines: readonly Line[]): Expectation {
+export function parseExpectation(
+  lines: readonly Line[],
+  compiler: Compiler,
+  isOfChange = false,
+): Expectation {
   const statuses: string[] = [];
   const conditions: Condition[] = [];
   for (const line of lines) {
-    const listed = STATUSES.exec(line.text)?.[1]?.match(/\w+/g);
+    const listed = statusesIn(line.text);
     if (listed) statuses.push(...listed);
-    else conditions.push(parseCondition(line));
+    else conditions.push(compileCondition(line, compiler));
   }
-  return { statuses, conditions };
-}
-
-function parseCondition(line: Line): Condition {
-  const [, subject, operator, operand = ""] = CONDITION.exec(line.text) ?? [];
-  if (subject === undefined || operand.includes("{{"))
-    throw mistake(line, `cannot read the rule "${line.text}"`, EXAMPLES);
-  const header = /^header\s+(.+)/.exec(subject)?.[1];
-  const section = header === undefined ? "body" : "headers";
-  const path = header ?? (subject === "body" ? "*" : subject);
-  const read: FieldReader = fieldReader({ section, path }, line);
-  const wanted = operand === "null" ? undefined : operand.replace(/^(["'])(.*)\1$/, "$2");
-  const isNegated = operator === "!=" || operator === "lacks";
-  const matches = (found: string | undefined): boolean =>
-    operator === "==" || operator === "!="
-      ? found === wanted
-      : (found?.includes(wanted ?? operand) ?? false);
-  const field = path === "*" ? undefined : { path, read };
-  const value = valueReader({ section, path }, line);
-  const mayBeMissing = operator === "==" && operand === "null";
-  return {
-    text: line.text,
-    at: line.at,
-    isUnmatched: (reply) => !mayBeMissing && value(reply) === undefined,
-    section,
-    holds: (reply) => matches(read(reply)) !== isNegated,
-    field,
-  };
+  return { statuses, conditions, isOfChange };
 }
 
 export function isSuccess(status: number): boolean {
@@ -79,25 +49,35 @@ export function isSuccess(status: number): boolean {
  */
 export function objectionTo(
   reply: HttpReply,
-  { statuses, conditions }: Expectation,
+  expectation: Expectation,
+  sent: Sent,
   isRedirectAccepted: boolean,
 ): string | null {
+  const { statuses, conditions } = expectation;
   const { status } = reply;
   const isExpected = hasStatus(reply, statuses) || (statuses.length === 0 && isRedirectAccepted);
   if (!isExpected) return `status ${status}, expected ${statuses.join(" or ") || "2xx"}`;
-  const unmet = conditions.find((condition) => !condition.holds(reply));
+  const unmet = conditions.find((condition) => !condition.holds(reply, sent));
   if (unmet !== undefined) return `status ${status}, expected ${unmet.text}`;
-  return reportsErrors(reply, conditions) ? `status ${status} with errors` : null;
+  const failure = failureInBody(reply, expectation);
+  return failure === undefined ? null : `status ${status} ${failure}`;
 }
 
-/** The path and the value of each field that breaks a condition. */
+/**
+ * The path and the value of each field that breaks a condition.
+ * @param sent without it, the conditions that have a variable are left out
+ */
 export function brokenFields(
   reply: HttpReply,
   { conditions }: Expectation,
+  sent?: Sent,
 ): readonly (readonly [string, string])[] {
-  return conditions.flatMap(({ field, holds }) =>
-    field === undefined || holds(reply) ? [] : [[field.path, field.read(reply) ?? "null"] as const],
-  );
+  return conditions.flatMap(({ field, holds, parts }) => {
+    const isKnown = sent !== undefined || parts.every(({ from }) => from === "file");
+    if (field === undefined || !isKnown || holds(reply, sent ?? { id: 0, values: new Map() }))
+      return [];
+    return [[field.path, field.read(reply) ?? "null"] as const];
+  });
 }
 
 /**
@@ -115,9 +95,10 @@ export function rulesOf({ statuses, conditions }: Expectation): readonly string[
 }
 
 /** Whether each of `rulesOf` holds. */
-export function resultsOf(reply: HttpReply, { statuses, conditions }: Expectation): boolean[] {
-  const isServed = hasStatus(reply, statuses) && !reportsErrors(reply, conditions);
-  return [isServed, ...conditions.map((condition) => condition.holds(reply))];
+export function resultsOf(reply: HttpReply, expectation: Expectation, sent: Sent): boolean[] {
+  const { statuses, conditions } = expectation;
+  const isServed = hasStatus(reply, statuses) && failureInBody(reply, expectation) === undefined;
+  return [isServed, ...conditions.map((condition) => condition.holds(reply, sent))];
 }
 
 function hasStatus({ status }: HttpReply, statuses: readonly string[]): boolean {
@@ -125,10 +106,16 @@ function hasStatus({ status }: HttpReply, statuses: readonly string[]): boolean 
   return statuses.some((listed) => `${status}`.startsWith(listed.replace("xx", "")));
 }
 
-/** A rule on the body replaces the rule on `errors`. */
-function reportsErrors(reply: HttpReply, conditions: readonly Condition[]): boolean {
-  const hasOwnRule = conditions.some(({ section }) => section === "body");
-  return isSuccess(reply.status) && !hasOwnRule && hasErrors(reply);
+/** How the body of a 2xx reports a failure. A rule on the body replaces this test. */
+function failureInBody(reply: HttpReply, expectation: Expectation): string | undefined {
+  const hasOwnRule = expectation.conditions.some(({ section }) => section === "body");
+  if (hasOwnRule || !isSuccess(reply.status)) return undefined;
+  if (hasErrors(reply)) return "with errors";
+  if (reply.status !== MULTI_STATUS || !expectation.isOfChange) return undefined;
+  const statuses = [...reply.body.matchAll(STATUS_OF_PART)].map(([, status]) => Number(status));
+  if (statuses.length === 0) return "without a rule on its body";
+  const refused = statuses.find((status) => !isSuccess(status));
+  return refused === undefined ? undefined : `with a part of status ${refused}`;
 }
 
 export function hasErrors(reply: { readonly body: string }): boolean {

@@ -6,18 +6,17 @@
 
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { distance } from "fastest-levenshtein";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { addNamesakeSecret, addSecret } from "../../../support/secrets.ts";
 import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn, namesIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
-import { parseExpectation } from "./expectations.ts";
+import { noteOnIgnored, refuseMeant } from "./ignored.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
 import { credentialsOf, isLogin } from "./login.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { compileRequest, type Read, type Request, urlOf } from "./request.ts";
-import { blocksNamedLike, NAMES_HINT, nameOf, rolesOf } from "./roles.ts";
+import { blocksNamedLike, nameOf, rolesOf } from "./roles.ts";
 import { type Block, parseSyntax } from "./syntax.ts";
 import { type Part, render, type Sources } from "./variables.ts";
 
@@ -36,14 +35,11 @@ export interface RequestFile {
   readonly origins: readonly Origin[];
   /** Notes for the user on the parts of the file that are not used. */
   readonly notes: readonly string[];
+  /** The one among them that names the requests that are not sent. */
+  readonly ignored: string | undefined;
   /** The files and variables that it was made from. */
   readonly inputs: SentInputs;
 }
-
-/** Two swapped letters are two edits. */
-const TYPO_EDITS_MAX = 2;
-/** The note on ignored requests gives this many of their lines. */
-const IGNORED_SHOWN = 5;
 
 export function isRequestFile(workload = ""): boolean {
   return /\.(http|rest)$/i.test(workload) && !workload.includes("://");
@@ -93,11 +89,12 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   const reads = [...plain, ...furtherReads(sources, setupOf([...writes, ...plain], sources))];
   const setup = setupOf([...writes, ...reads], sources);
   const sent = [...writes, ...setup, ...reads];
-  const ignored = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
+  const unsent = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
   const sendsId = writes.some((request) => uses(request, "id"));
   if (!sendsId && reads.some((read) => !hasRule(read) || read.by === "id"))
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
-  if (reads.length === 0 && sendsId) refuseMisspeltRead(ignored);
+  refuseMeant(unsent, { ...roles, reads: reads.map(({ block }) => block) }, sendsId);
+  refuseLookUp(setup, setupOf(writes, sources));
   refuseIdleRetry(sent, reads.length > 0 ? writes : []);
   const [idle] = [...setup, ...(reads.length > 0 ? [] : writes)].flatMap((it) =>
     allowLinesOf(it.block),
@@ -106,14 +103,23 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
     throw mistake(idle, "@allow applies only to a read, or to the write of a file that has one");
   const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
   hideSecretsOf(sent, origins);
+  const ignored = noteOnIgnored(unsent);
   const notes = [
-    ignored.flatMap(hintOnName),
-    noteOn(ignored.filter((block) => hintOnName(block).length === 0)),
+    ignored ?? [],
     notesOnSetup(setup, writes, sources),
     environments.note ?? [],
     sent.flatMap((used) => used.notes),
   ];
-  return { setup, writes, write, reads, origins, notes: notes.flat(), inputs: inputs.used };
+  return {
+    setup,
+    writes,
+    write,
+    reads,
+    origins,
+    notes: notes.flat(),
+    ignored,
+    inputs: inputs.used,
+  };
 }
 
 /** Compiles the requests named `read-…`, except those that the write needs as its setup. */
@@ -144,10 +150,7 @@ function compileRead(block: Block, sources: Sources): Read {
   const byReply = isByLast ? "reply" : "step";
   const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
   const allows = allowancesOf(block, sources.roles.writes);
-  const lines = block.directives.filter(({ name }) => name === "undone");
-  const undone = lines.length === 0 ? undefined : parseExpectation(lines);
-  const undoneRules = lines.map(({ text }) => text);
-  return { ...request, name: nameOf(block), by, undone, undoneRules, ...(allows && { allows }) };
+  return { ...request, name: nameOf(block), by, ...(allows && { allows }) };
 }
 
 /** @param retried the requests that can be retried */
@@ -221,35 +224,18 @@ function setupOf(users: readonly Request[], sources: Sources): readonly Request[
   return [...ordered];
 }
 
-/** Refuses a likely typo of `read`. The run would otherwise pass without checking any data. */
-function refuseMisspeltRead(ignored: readonly Block[]): void {
-  const misspelt = ignored.find((block) => distance(nameOf(block), "read") <= TYPO_EDITS_MAX);
-  if (misspelt === undefined) return;
-  const why = `no request is named read, but one is named "${nameOf(misspelt)}"`;
-  throw mistake(misspelt.names[0] ?? misspelt.start, why, NAMES_HINT);
-}
-
-/** For an ignored request whose name is nearly `read-…`, such as `read_ledger` or `reed-ledger`. */
-function hintOnName(block: Block): readonly string[] {
-  const given = block.names[0]?.text ?? block.title;
-  const [, start = "", rest] =
-    /^([a-z]+(?=[\s_.:-])|read(?!y))[\s_.:-]*(\w[\w-]*)$/i.exec(given) ?? [];
-  const word = start.toLowerCase();
-  const isNear = distance(word, "read") <= 1 || Array.from(word).sort().join("") === "ader";
-  if (rest === undefined || !isNear) return [];
-  const name = `read-${rest.toLowerCase()}`;
-  return [`${block.start.at}: ${given} is ignored. To check it, name it ${name}`];
-}
-
-function noteOn(ignored: readonly Block[]): readonly string[] {
-  const [first] = ignored;
-  if (first === undefined) return [];
-  const why = "not named write, read or setup, and not referred to";
-  if (ignored.length === 1) return [`${first.start.at}: this request is ignored: ${why}`];
-  const lines = ignored.slice(0, IGNORED_SHOWN).map(({ start }) => start.at.split(":").at(-1));
-  const more = ignored.length > IGNORED_SHOWN ? ", …" : "";
-  const which = `${ignored.length} requests are ignored (lines ${lines.join(", ")}${more})`;
-  return [`${first.start.at}: ${which}: ${why}`];
+/**
+ * Refuses a request that looks a write up for a read. As setup, it would be sent before any write.
+ * @param ofWrite the setup that the file would have without its reads
+ */
+function refuseLookUp(setup: readonly Request[], ofWrite: readonly Request[]): void {
+  const lookUp = setup.find(
+    (it) => uses(it, "id") && !ofWrite.some(({ block }) => block === it.block),
+  );
+  if (lookUp === undefined) return;
+  const why = `only a read refers to this request, so it is sent once, before any write, and its {{id}} is that of no write`;
+  const hint = "To send it for each write, name it read-…. To send it once, name it setup-….";
+  throw mistake(lookUp, why, hint);
 }
 
 /** @param mayFollow the whole URL may be one that an earlier request returned */

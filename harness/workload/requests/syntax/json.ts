@@ -29,6 +29,10 @@ export function jsonOf(message: { readonly body: string }): unknown {
   return parsed.get(message);
 }
 
+/**
+ * `jsonpath-rfc9535` would refuse paths that the editors accept, such as `$.x-token`, `$.@id` and
+ * `$.items.[0]`.
+ */
 const STEP = /\.?\[(?:(\d+)|'([^']*)'|"([^"]*)")\]|\.([^\s.[\]*()]+)/gy;
 
 /** The keys of a JSONPath that names one value, such as `$.items[0].id`. Null for any other. */
@@ -40,15 +44,15 @@ export function keysOf(path: string): readonly string[] | null {
   return matches.map(([, ...groups]) => groups.join(""));
 }
 
-/** Undefined if the keys lead to nothing. */
+/** Undefined if the keys lead to nothing. An array or a string has a `length`. */
 export function valueAt(json: unknown, keys: readonly string[]): unknown {
   return keys.reduce(childOf, json);
 }
 
 function childOf(parent: unknown, key: string): unknown {
+  if (typeof parent === "string" && key === "length") return Array.from(parent).length;
   if (typeof parent !== "object" || parent === null) return undefined;
-  const property = Object.getOwnPropertyDescriptor(parent, key);
-  return property?.enumerable ? property.value : undefined;
+  return Object.getOwnPropertyDescriptor(parent, key)?.value;
 }
 
 /** A string as it is, and any other value as JSON. Undefined for null or a missing value. */

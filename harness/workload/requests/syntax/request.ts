@@ -26,9 +26,13 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
   readonly url: Template;
   readonly headers: readonly (readonly [name: string, value: Template])[];
   readonly body: Template;
-  /** All template parts of the URL, the headers and the body. */
+  /** All template parts of the URL, the headers, the body and the rules. */
   readonly parts: Template;
   readonly expectation: Expectation;
+  /** From `# @undone`, which only a read has. A reply that meets all of it counts as absent. */
+  readonly undone: Expectation | undefined;
+  /** The texts of those lines. */
+  readonly undoneRules: readonly string[];
   /** From `# @expect body == < ./file`. A reply shows a write if it has these bytes. */
   readonly content: Template | undefined;
   /** The texts of its rules: those of `expectation`, and then that of `content`. */
@@ -38,14 +42,11 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
 }
 
 /** Until the proof, one that states an invariant counts as a listing. */
-export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {
-  /** From `# @undone`. A reply that meets all of it counts as absent. */
-  readonly undone: Expectation | undefined;
-  /** The texts of those lines. */
-  readonly undoneRules: readonly string[];
-}
+export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {}
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
+/** In the 207 of such a request, a part with 404 is only a property that is not set. */
+const QUERIES = ["GET", "PROPFIND", "REPORT", "SEARCH"];
 
 export const DEFAULT_HEADERS = { accept: "*/*", "user-agent": "faultline" };
 
@@ -69,34 +70,48 @@ export function compileRequest(block: Block, sources: Sources): Request {
   );
   const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], 0, new Map());
   const body = compileBody(raw.body, type, compiler, sources);
-  const parts = [...url, ...headers.flatMap(([, value]) => value), ...body];
+  const message = [...url, ...headers.flatMap(([, value]) => value), ...body];
+  const { method, flags } = raw;
+  const rules = compileRules(block, method, compiler, sources);
+  const conditions = [...rules.expectation.conditions, ...(rules.undone?.conditions ?? [])];
+  const random = conditions.find(({ parts }) =>
+    parts.some((part) => part.from === "dynamic" && !message.includes(part)),
+  );
+  if (random !== undefined) {
+    const hint = "Use a value that was sent, as in {{write.request.body.$.key}}.";
+    throw mistake(random, "this rule has a generated value that its request does not send", hint);
+  }
+  const parts = [...message, ...conditions.flatMap((condition) => condition.parts)];
+  const notes = notesOn(block, raw);
+  return { block, at: raw.url.at, method, flags, url, headers, body, parts, ...rules, notes };
+}
+
+function compileRules(
+  block: Block,
+  method: string,
+  compiler: Compiler,
+  sources: Sources,
+): Pick<Request, "expectation" | "content" | "rules" | "undone" | "undoneRules"> {
+  const isRead = sources.roles.reads.includes(block);
+  const isChange = sources.roles.writes.includes(block) && !QUERIES.includes(method);
   const lines = block.directives.filter(({ name }) => name === "expect");
   const [sameBytes, second] = lines.filter(({ text }) => SAME_BYTES.test(text));
   if (second !== undefined) throw mistake(second, "a reply can equal only one file");
-  const expectation = parseExpectation(lines.filter((rule) => rule !== sameBytes));
+  const others = lines.filter((rule) => rule !== sameBytes);
+  const expectation = parseExpectation(others, compiler, isChange);
   const content = sameBytes && compileContent(sameBytes, compiler, sources);
-  if (sameBytes !== undefined && !sources.roles.reads.includes(block))
+  if (sameBytes !== undefined && !isRead)
     throw mistake(sameBytes, "only a read can require the bytes of a file");
-  const undone = block.directives.find(({ name }) => name === "undone");
-  if (undone !== undefined && !sources.roles.reads.includes(block))
-    throw mistake(undone, "@undone applies only to a read", "Put it above the read.");
-  const { method, flags } = raw;
-  const notes = notesOn(block, raw);
-  const { at } = raw.url;
-  const rules = [...rulesOf(expectation), ...(sameBytes ? [sameBytes.text] : [])];
+  const undoneLines = block.directives.filter(({ name }) => name === "undone");
+  const [firstUndone] = undoneLines;
+  if (firstUndone !== undefined && !isRead)
+    throw mistake(firstUndone, "@undone applies only to a read", "Put it above the read.");
   return {
-    block,
-    at,
-    method,
-    flags,
-    url,
-    headers,
-    body,
-    parts,
     expectation,
     content,
-    rules,
-    notes,
+    rules: [...rulesOf(expectation), ...(sameBytes ? [sameBytes.text] : [])],
+    undone: firstUndone && parseExpectation(undoneLines, compiler),
+    undoneRules: undoneLines.map(({ text }) => text),
   };
 }
 
@@ -112,8 +127,10 @@ function notesOn({ scripts }: Block, { dropped }: RawRequest): readonly string[]
   const notes = dropped
     .slice(0, 1)
     .map(({ at }) => `${at}: a line of a body that starts with # or // is a comment, and not sent`);
-  for (const { at, isPartlySkipped, variables } of scripts) {
-    if (isPartlySkipped) notes.push(`${at}: the script is not run, so its assertions are skipped`);
+  for (const { at, file, isPartlySkipped, variables } of scripts) {
+    if (file !== undefined) notes.push(`${at}: the script in ${file} is neither read nor run`);
+    else if (isPartlySkipped)
+      notes.push(`${at}: the script is not run, so its assertions are skipped`);
     if (variables.has("id"))
       notes.push(`${at}: {{id}} is the id of a write; give the script's variable another name`);
   }

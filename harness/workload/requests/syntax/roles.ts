@@ -47,12 +47,12 @@ export function rolesOf(blocks: readonly Block[], file: string): Roles {
   throw mistake(first.start, `none of the ${blocks.length} requests is named write`, NAMES_HINT);
 }
 
-/** Those named `<role>-…`, in the order of the file. */
+/** Those named `<role>-…` or `<role>_…`, in order. REST Client can refer only to the latter. */
 export function blocksNamedLike(
   blocks: readonly Block[],
   role: "write" | "read",
 ): readonly Block[] {
-  return blocks.filter((block) => nameOf(block).startsWith(`${role}-`));
+  return blocks.filter((block) => nameOf(block).replace("_", "-").startsWith(`${role}-`));
 }
 
 /**

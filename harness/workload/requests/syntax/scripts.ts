@@ -16,6 +16,8 @@ export type Assigned = readonly (string | ReplyField)[] | null;
 
 export interface Script {
   readonly at: string;
+  /** The path in `> ./handler.js`. That file is not read. */
+  readonly file: string | undefined;
   readonly variables: ReadonlyMap<string, Assigned>;
   /** It also does something else, such as an assertion. */
   readonly isPartlySkipped: boolean;
@@ -74,7 +76,8 @@ function readScript(at: string, text: string): Script {
     variables.set(name, isRead && !variables.has(name) ? pieces : null);
   }
   const remainder = code.replace(SET, "").replace(DECLARATION, "");
-  return { at, variables, isPartlySkipped: /\w/.test(remainder) };
+  const file = /^\s*>\s+(\S+\.js)\s*$/.exec(text)?.[1];
+  return { at, file, variables, isPartlySkipped: /\w/.test(remainder) };
 }
 
 /** Without a string among them, `+` may add numbers. */

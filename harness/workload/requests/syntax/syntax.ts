@@ -1,8 +1,16 @@
 /**
  * The `.http` format of VS Code's REST Client and of JetBrains. `parseSyntax` splits a file into
- * blocks and refuses nothing. `parseRequest` then reads each block that will be sent, so a request
- * that is ignored may use any feature of its editor.
+ * blocks, and refuses only a directive that would be lost. `parseRequest` then reads each block
+ * that will be sent, so a request that is ignored may use any feature of its editor.
  */
+import {
+  directiveOf,
+  FLAGS,
+  isComment,
+  isOfOneRequest,
+  isSupported,
+  type NamedLine,
+} from "./directives.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { type Script, takeScripts } from "./scripts.ts";
 
@@ -19,11 +27,6 @@ export interface Block {
   readonly rest: readonly Line[];
   readonly directives: readonly NamedLine[];
   readonly scripts: readonly Script[];
-}
-
-/** A header or a directive. `text` is its value. */
-export interface NamedLine extends Line {
-  readonly name: string;
 }
 
 /** A line such as `@host = shop`. `text` is its value. */
@@ -50,13 +53,6 @@ export interface RawRequest {
 }
 
 const SEPARATOR = /^\s*#{3,}(?!\s*@name\b)(.*)/;
-const COMMENT = /^\s*(#|\/\/)/;
-const NAME = /^\s*(?:#+|\/{2,})\s*@name(?:\s*=|\s)\s*(\S.*)/;
-/** `# @host = …` is a variable that was commented out. */
-const DIRECTIVE = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)(.*)/;
-const FLAGS = ["no-redirect", "no-cookie-jar", "retry"];
-/** The first five are read elsewhere. The others only affect an editor. */
-const OTHER_DIRECTIVES = ["name", "expect", "undone", "allow", "environment", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
 const METHOD =
   /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|PROPFIND|PROPPATCH|MKCOL|MKCALENDAR|REPORT|SEARCH|COPY|MOVE|LOCK|UNLOCK)\s+/i;
@@ -68,7 +64,9 @@ export function parseSyntax(text: string, file: string): Syntax {
   const blocks: Block[] = [];
   const variables = new Map<string, Definition[]>();
   let environment: Line | undefined;
-  for (const section of sectionsOf(text, file)) {
+  const sections = sectionsOf(text, file);
+  const last = sections.findLast(({ lines }) => lines.some(isOfRequest));
+  for (const section of sections) {
     const { scripts, others } = takeScripts(section.lines);
     const lines = others.filter((line) => !RESPONSE_FILE.test(line.text));
     const first = lines.findIndex(isOfRequest);
@@ -81,11 +79,16 @@ export function parseSyntax(text: string, file: string): Syntax {
       const definition = { ...line, text: value.trim(), before };
       variables.set(name, [...(variables.get(name) ?? []), definition]);
     }
-    const directives = lines.flatMap(directiveOf);
-    environment ??= directives.find(({ name }) => name === "environment");
+    const directives = lines.flatMap((line) => directiveOf(line) ?? []);
+    refuseMisplaced(lines, section === last);
+    for (const line of directives.filter(({ name }) => name === "environment")) {
+      environment ??= line;
+      if (line.text !== environment.text)
+        throw mistake(line, `${environment.at} already chooses an environment`, "Keep one line.");
+    }
     const [start, ...rest] = lines.slice(first, end);
     if (start === undefined) continue;
-    const names = lines.flatMap(nameOf);
+    const names = directives.filter(({ name, text }) => name === "name" && text !== "");
     blocks.push({ index, names, title: section.title, start, rest, directives, scripts });
   }
   return { blocks, variables, environment };
@@ -96,27 +99,41 @@ function sectionsOf(text: string, file: string): readonly { title: string; lines
   for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
     const title = SEPARATOR.exec(content)?.[1]?.trim();
     if (/^\s*###/.test(content)) sections.push({ title: title ?? "", lines: [] });
-    if (title === undefined)
+    // A title such as `@retry` is kept as a line, to be refused like other near misses.
+    if (title === undefined || title.startsWith("@"))
       sections.at(-1)?.lines.push({ text: content, at: `${file}:${index + 1}` });
   }
   return sections;
 }
 
 const isBlank = ({ text }: Line): boolean => text.trim() === "";
-const isComment = ({ text }: Line): boolean => COMMENT.test(text);
 
 function isOfRequest(line: Line): boolean {
   return !isBlank(line) && !isComment(line) && !VARIABLE.test(line.text);
 }
 
-function nameOf(line: Line): readonly Line[] {
-  const name = NAME.exec(line.text)?.[1];
-  return name === undefined ? [] : [{ ...line, text: name.trim() }];
+/**
+ * Refuses a directive that may be meant for the request after the next `###`.
+ * @param lines those between two lines with `###`
+ * @param isLast no request follows them
+ */
+function refuseMisplaced(lines: readonly Line[], isLast: boolean): void {
+  const first = lines.findIndex(isOfRequest);
+  const hint = "Put it below the ### of its request, and above the line with the URL.";
+  for (const [place, line] of lines.entries()) {
+    const directive = directiveOf(line);
+    if (directive === undefined || !isOfOneRequest(directive)) continue;
+    const below = lines.slice(place + 1);
+    if (first < 0 && !below.some(isCommentedOutRequest))
+      throw mistake(line, `this @${directive.name} belongs to no request`, hint);
+    if (first < 0 || place < first || isLast) continue;
+    if (lines.slice(first, place).some(isBlank) || below.every(isComment))
+      throw mistake(line, `this @${directive.name} stands between two requests`, hint);
+  }
 }
 
-function directiveOf(line: Line): readonly NamedLine[] {
-  const [, name, value = ""] = DIRECTIVE.exec(line.text) ?? [];
-  return name === undefined ? [] : [{ ...line, name, text: value.trim() }];
+function isCommentedOutRequest({ text }: Line): boolean {
+  return /^\s*(?:#|\/\/)\s*(?:[A-Z]+\s+)?(?:https?:\/\/|\{\{)/.test(text);
 }
 
 /** @throws HarnessError BAD_SCENARIO with the line of what is not supported */
@@ -130,6 +147,11 @@ export function parseRequest(block: Block): RawRequest {
   let target = start.text.trim();
   while (continuesUrl(target, head[0]?.text ?? "")) target += head.shift()?.text.trim();
   const [prefix = "", method = "GET"] = METHOD.exec(target) ?? [];
+  const script = /^<\s+(\S+\.js)$/.exec(start.text.trim())?.[1];
+  if (script !== undefined) {
+    const hint = "Remove this line, and define its variables with lines such as @key = {{$guid}}.";
+    throw mistake(start, `the script in ${script} is neither read nor run`, hint);
+  }
   if (prefix === "" && /^([a-z]+|<)(\s|$)/i.test(target))
     throw mistake(start, "expected a request such as POST http://shop:8080/orders");
   if (/\sHTTP\/[23]/i.test(target)) throw mistake(start, "only HTTP/1.1 is supported");
@@ -155,10 +177,11 @@ function flagsOf({ names: [, secondName], directives }: Block): readonly string[
     const hint = "Put a line with ### between two requests.";
     throw mistake(secondName, "a request has one name", hint);
   }
-  const unknown = directives.find(({ name }) => ![...FLAGS, ...OTHER_DIRECTIVES].includes(name));
+  const unknown = directives.find((directive) => !isSupported(directive));
   if (unknown !== undefined) throw mistake(unknown, `@${unknown.name} is not supported`);
-  const retry = directives.find(({ name, text }) => name === "retry" && text !== "");
-  if (retry !== undefined) throw mistake(retry, "@retry takes no value", "Write # @retry alone.");
+  const flag = directives.find(({ name, text }) => FLAGS.includes(name) && text !== "");
+  if (flag !== undefined)
+    throw mistake(flag, `@${flag.name} takes no value`, `Write # @${flag.name} alone.`);
   return directives.map(({ name }) => name).filter((name) => FLAGS.includes(name));
 }
 

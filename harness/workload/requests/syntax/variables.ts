@@ -182,6 +182,14 @@ export class Compiler {
   #fromEnvironment(use: Line): Template {
     const setting = this.#sources.environments.lookUp(use);
     if (setting === undefined) {
+      const script = this.#sources.blocks
+        .flatMap(({ scripts }) => scripts)
+        .find(({ file }) => file);
+      if (script !== undefined) {
+        const why = `{{${use.text}}} is not defined, and the script in ${script.file} (${script.at}) is neither read nor run`;
+        const hint = `If it sets the variable, add a line such as @${use.text} = {{login.response.body.$.token}}.`;
+        throw mistake(use, why, hint);
+      }
       const hint = `Replace it with its value, or add a line such as @${use.text} = value.`;
       throw mistake(use, `{{${use.text}}} is not defined`, hint);
     }

@@ -149,3 +149,64 @@ await t.test("each encoding that a browser asks for is decoded, up to a size", (
   t.throws(() => decoded(zstd, "lzma", 200), /unknown encoding lzma/);
   t.end();
 });
+
+await t.test("a 207 acknowledges a write only if each of its parts succeeded", async (t) => {
+  const parts = (...statuses: number[]): Reply => [
+    207,
+    statuses.map((status) => `<d:status>HTTP/1.1 ${status} Text</d:status>`).join(""),
+  ];
+  const batch = (ok: boolean): Reply => [207, { ok }];
+  t.same(await errorsFor(t, "", parts(200), [parts(200, 201), parts(200, 403), batch(false)]), [
+    "ok",
+    "status 207 with a part of status 403",
+    "status 207 without a rule on its body",
+  ]);
+  t.same(await errorsFor(t, "# @expect $.ok == true", batch(true), [batch(true)]), ["ok"]);
+});
+
+await t.test("the proof refuses a path that matches nothing in a setup or write", async (t) => {
+  const start = (file: string) => {
+    const shop = shopWith(({ line }, usual) =>
+      line.startsWith("POST /step") ? [200, { state: "ok" }] : usual(),
+    );
+    return proved(t, shop, file);
+  };
+  const steps = fileOf("/orders").replace(/(@name|###) write/, "$1 write-last");
+  for (const name of ["setup", "write-first"]) {
+    const fileWith = (rule: string) =>
+      `### ${name}\n# @expect ${rule}\nPOST http://cluster/step\n###\n${steps}`;
+    for (const rule of ['$.stat != "bad"', "header X-State lacks bad"])
+      await t.rejects(start(fileWith(rule)), {
+        code: "BAD_REQUESTS",
+        message: /^a\.http:2: a path in .* matches nothing/,
+      });
+    for (const rule of ["$.state != null", "$.error == null"])
+      await t.resolves(start(fileWith(rule)));
+  }
+});
+
+await t.test("a rule compares with the replies to the setup and to the write", async (t) => {
+  const left: Reply[] = [];
+  const shop = shopWith(({ line }, usual) => {
+    if (line === "GET /least") return [200, { least: 5 }];
+    return line.startsWith("POST") ? usual() && (left.shift() ?? [200, { n: 5 }]) : usual();
+  });
+  const setup = "### limits\nGET http://cluster/least\n###\n";
+  const rule = "# @expect $.n >= {{limits.response.body.$.least}}\n";
+  const load = await proved(t, shop, setup + rule + fileOf("/orders"));
+  left.push([200, { n: 4 }], [200, { n: 6 }]);
+  t.match(await load.write(2), [{ kind: "info" }, { kind: "ok" }]);
+
+  const prices = new Map<string, number>();
+  const priced = shopWith(({ line }) => {
+    const [method, path = ""] = line.split(" ");
+    if (method === "PUT") prices.set(path, prices.size);
+    return prices.has(path) ? [200, { path, price: prices.get(path) }] : [404];
+  });
+  const url = "http://cluster/{{id}}";
+  const same = "# @expect $.price == {{write.response.body.$.price}}";
+  const pricing = await proved(t, priced, `### write\nPUT ${url}\n### read\n${same}\nGET ${url}`);
+  await pricing.write(3);
+  prices.set([...prices.keys()].at(-1) ?? "", -1);
+  t.match(await pricing.judge(), { lost: 1 });
+});

@@ -24,7 +24,8 @@ const dir = t.testdir({
   }),
   "http-client.private.env.json": '{"dev": {"word": "private-word"}}',
   ".vscode": {
-    "settings.json": '{ // Editor\n"rest-client.environmentVariables": {"ci": {"word": "w"},}}',
+    "settings.json":
+      '{ // Editor\n"rest-client.environmentVariables": {"ci": {"word": "w", "n": 9007199254740993},}}',
   },
   remote: {
     "http-client.env.json": '{"dev": {"base": "https://dev.shop.example"}, "prod": {"base": "x"}}',
@@ -115,7 +116,9 @@ await t.test("what is not supported is refused with its line", (t) => {
     "GET http://shop/{{$randomInt 2 1}}": "1: {{$randomInt 2 1}} is not supported",
     "@a = {{a}}\nGET http://shop/{{a}}": "1: @a is defined by itself",
     "@a = 1\nGET http://shop/{{a}}\n###\n@a = 2": "4: @a already has another value",
-    "< ./before.js\nGET http://shop/": "1: expected a request",
+    "< ./before.js\nGET http://shop/": "1: the script in ./before.js is neither read nor run",
+    "GET http://shop/{{a}}\n\n> ./after.js":
+      "1: {{a}} is not defined, and the script in ./after.js",
     "# @prompt code\nGET http://shop/": "1: @prompt is not supported",
     "curl http://shop/": "1: expected a request",
     "GET http://shop/ HTTP/2": "1: only HTTP/1.1",
@@ -191,6 +194,7 @@ await t.test("variables come from the editors' environment files", (t) => {
   t.equal(hideSecrets("private-word"), "[secret]");
   t.match(parse(request).notes, [/using the environment dev/]);
   t.same(sent(`# @environment ci\n${request}`), ["GET http://shop/orders?w"]);
+  t.same(sent("# @environment ci\nGET {{base}}/{{n}}"), ["GET http://shop/9007199254740993"]);
   t.same(sent("@base = http://own\nGET {{base}}"), ["GET http://own"]);
   t.throws(() => parse(`# @environment qa\n${request}`), /a.http:1: there is no environment qa/);
   t.throws(
@@ -202,12 +206,12 @@ await t.test("variables come from the editors' environment files", (t) => {
 });
 
 await t.test("a form's token is read from its HTML", (t) => {
-  const body = `<input name=user><INPUT value='a&#x2B;b&amp;c&#61;'\n name="csrf"><input name="z">`;
+  const body = `<!-- <input name=csrf value=old> --><input name=user><INPUT value='a&#x2B;b&amp;c&#61;&quot;>'\n name="csrf"><input name="z">`;
   const fieldNamed = (name: string) => {
     const path = `//input[@name='${name}']/@value`;
     return fieldReader({ section: "body", path }, { at: "", text: "" })({ headers: {}, body });
   };
-  t.strictSame(["csrf", "user", "none"].map(fieldNamed), ["a+b&c=", undefined, undefined]);
+  t.strictSame(["csrf", "user", "none"].map(fieldNamed), ['a+b&c=">', undefined, undefined]);
   t.end();
 });
 
@@ -215,7 +219,7 @@ await t.test("a path gives one value, with all the digits of a 64-bit key", (t) 
   const json = parseJson('{"a": [{"b c": 9007199254740993}, 0], "n": null, "s": "1 \\" 2"}');
   const at = (path: string) => textAt(json, keysOf(path) ?? []);
   t.same(["$.a[0]['b c']", "a.[1]", "$.s"].map(at), ["9007199254740993", "0", '1 " 2']);
-  t.strictSame(["$.n", "$.a.length", "$.constructor"].map(at), [undefined, undefined, undefined]);
+  t.strictSame(["$.n", "$.length", "$.constructor"].map(at), [undefined, undefined, undefined]);
   t.end();
 });
 

@@ -112,12 +112,13 @@ await t.test("a read-… that fails the proof ends the run, with its exchange", 
   }
 });
 
-await t.test("a name that is nearly read-… gets that hint", async (t) => {
+await t.test("a name that is nearly read-… is refused with that hint", async (t) => {
   const parse = (name: string) =>
     parseRequestFile(ledgerFile({ read: BY_ID.read, [name]: "/ledger" }), "/a.http", {});
-  for (const name of ["read_ledger", "readLedger", "Read ledger", "raed-ledger", "reads-ledger"])
-    t.same(parse(name).notes, [`a.http:11: ${name} is ignored. To check it, name it read-ledger`]);
-  for (const name of ["ready", "list-ledger"])
+  for (const name of ["readLedger", "Read ledger", "raed-ledger", "reads-ledger"])
+    t.throws(() => parse(name), { message: /would be ignored/, hint: /name it read-ledger\./ });
+  t.equal(parse("read_ledger").reads.length, 2);
+  for (const name of ["ready", "readiness", "HEAD ledger", "list-ledger"])
     t.match(parse(name).notes, [/not named write, read/]);
   t.throws(() => parse("READ"), { code: "BAD_SCENARIO", hint: /starts with read-/ });
 });
