@@ -13,7 +13,7 @@ const filesIn = (folder, names) => names.map((name) => `suites/${folder}/${name}
 export const TURNS = [
   [
     ...filesIn("e2e/compose", ["bed", "levels", "limits", "members", "promises", "service"]),
-    ...filesIn("e2e", ["compose/stack", "native/image", "systems/gallery"]),
+    ...filesIn("e2e", ["compose/causes", "compose/stack", "native/image", "systems/gallery"]),
   ],
   filesIn("e2e/stacks", [
     "cells",

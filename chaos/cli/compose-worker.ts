@@ -22,6 +22,7 @@ import { loadWorkload } from "../../harness/workload/registry.ts";
 import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/syntax/inputs.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { bedStarter } from "../run/beds.ts";
+import { withApplicationErrors } from "../run/compose/application-logs.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
 import { runScenario } from "../run/run.ts";
 import { openCluster } from "../run/suite/cluster.ts";
@@ -85,6 +86,8 @@ async function startApplication(rig: Rig): Promise<void> {
   running = rig;
   const application = await caller.startApplication();
   if (application !== null) rig.report("application", application);
+  const service = await caller.receiver();
+  if (service !== undefined) rig.report("write-receiver", { service });
 }
 
 function accepts({ address: host, port }: Address): Promise<boolean> {
@@ -101,8 +104,10 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       setup.isNative = true;
     };
     const loadOfGuest = maySendNatively ? { ...plan.workload.spec, onSend } : undefined;
+    const startBed = bedStarter("compose", { env, startApplication, loadOfGuest });
     const outcome = await runScenario(plan, {
-      startBed: bedStarter("compose", { env, startApplication, loadOfGuest }),
+      startBed: async (spec, run) =>
+        withApplicationErrors(await startBed(spec, run), () => caller.readErrors()),
       runRoot: STATE,
       startedAt: new Date(),
       commit,

@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { isErrorLine } from "../../harness/check/logs/error-lines.ts";
 import { digestOfLog } from "../../harness/check/logs/quotes.ts";
 import { faultsOf, guestHostOf } from "../../harness/check/shared/events.ts";
 import { LINE_LENGTH_MAX, LINES_AROUND } from "../../harness/check/stories/fault-logs.ts";
@@ -10,6 +11,8 @@ import type { Rig } from "../../harness/rig/rig.ts";
 import { hideSecrets } from "../../harness/support/secrets.ts";
 
 const POLL_MS = 50;
+/** The result quotes the last distinct ones. */
+const ERRORS_MAX = 100;
 
 type Source = Pick<Rig, "events" | "report"> & {
   readonly topology: Pick<Rig["topology"], "hosts">;
@@ -39,6 +42,15 @@ export class GuestLogs {
     for (const [host, offset] of this.#offsets) {
       const digest = digestOfLog(hideSecrets(stripVTControlCharacters(this.#read(host, offset))));
       if (digest !== null) this.#rig.report("guest-log", { host, ...digest });
+    }
+  }
+
+  /** Reports the last errors since the guest began to serve as `log`, for a load that did not start. */
+  reportErrors(): void {
+    for (const [host, offset] of this.#offsets) {
+      const lines = stripVTControlCharacters(this.#read(host, offset)).split("\n");
+      for (const line of clean(lines.filter(isErrorLine).slice(-ERRORS_MAX)))
+        this.#rig.report("log", { process: `guest on ${host}`, line });
     }
   }
 

@@ -116,10 +116,12 @@ export class RunSession {
     const { spec, probePeriodMs, choosesRate } = load;
     const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
-    const workload = await rig.startWorkload(
-      { ...spec, ...this.#probeKeys, probePeriodMs, choosesRate },
-      onProgress,
-    );
+    const workload = await rig
+      .startWorkload({ ...spec, ...this.#probeKeys, probePeriodMs, choosesRate }, onProgress)
+      .catch((error: unknown) => {
+        this.#guestLogs?.reportErrors();
+        throw error;
+      });
     this.#workload = workload;
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));

@@ -26,8 +26,8 @@ export interface Bed extends Clock, Processes, Network {
   events(): readonly RunEvent[];
   /** For a live cluster: drops the superseded events before the `recent` last ones. */
   compactEvents?(recent: number): void;
-  /** Adds an event of source `harness`, stamped now. */
-  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void;
+  /** Adds an event of source `harness`, stamped now. A real bed also takes an earlier time. */
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>, at?: Micros): void;
   /** Stops everything and names what it could not stop. Idempotent. */
   teardown(): Promise<readonly string[]>;
 }

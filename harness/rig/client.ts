@@ -13,6 +13,8 @@ import type { SiteName } from "./spec.ts";
 
 export interface Client {
   /** A run has one workload. */
+  /** As that of an `Endpoint`. */
+  readonly lastReplyAt?: () => Micros;
   startWorkload(spec: WorkloadSpec, onProgress?: (line: string) => void): Promise<Workload>;
   /** Connects from a site, within the harness process. The history does not record its traffic. */
   connect(site: SiteName, options?: DialOptions, vm?: string): SystemSession;

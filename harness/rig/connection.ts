@@ -93,6 +93,8 @@ export interface Endpoint {
   readonly dial: (options?: DialOptions) => SystemSession;
   /** Where a client should connect now. Absent in the simulator. */
   address?(): Address;
+  /** When the system last replied to any client. Absent if nothing observes all of them. */
+  readonly lastReplyAt?: (() => Micros) | undefined;
   /** Opens the connections of an HTTP workload, if its host is not on this machine's network. */
   readonly tunnel?: ((to: Address) => Socket) | undefined;
   /** Present if the servers and their data may outlive the run. */

@@ -55,7 +55,7 @@ export function createRig<Own extends System & Client & Partial<Bed>>(
     marks: bed.marks,
     events: () => bed.events(),
     compactEvents: (recent) => bed.compactEvents?.(recent),
-    report: (what, fields) => bed.report(what, fields),
+    report: (what, fields, at) => bed.report(what, fields, at),
     teardown: () => bed.teardown(),
     now: () => bed.now(),
     until: (at) => bed.until(at),

@@ -5,7 +5,8 @@
  *
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
  * `slow-down`, `crowd on`, `crowd off`, `lone <command>`, `drain <deadline>` or
- * `finish <deadline>` (run clock, microseconds). EOF means that the harness is gone.
+ * `finish <deadline>` (run clock, microseconds). Until the clients are ready, `replied <time>` gives
+ * the last reply that a switch has seen. EOF means that the harness is gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -83,6 +84,8 @@ const WorkloadFileSchema = v.object({
   /** Holds a `SetupRecord`, if the harness has sent the request file's setup. */
   setupFile: v.optional(v.string()),
   secretsFile: v.optional(v.string()),
+  /** The harness sends `replied`. */
+  isTrafficTold: v.optional(v.boolean()),
   historyFile: v.pipe(v.string(), v.minLength(1)),
   /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
   runStartUs: count,
@@ -159,9 +162,11 @@ function crash(error: unknown): never {
   process.exit(BUG);
 }
 
+let lastReplyAt = 0;
+
 /** Null after an error, which `onError` has been told. */
 async function startLoad(
-  { spec, targets, client, setupFile }: WorkloadFile,
+  { spec, targets, client, setupFile, isTrafficTold }: WorkloadFile,
   by: Pick<LoadOptions, "recorder" | "clock" | "onError">,
 ): Promise<RunningLoad | null> {
   try {
@@ -169,7 +174,10 @@ async function startLoad(
     await loadWorkload(spec.workload, process.cwd());
     const endpoints = targets.map((target) => ({
       ...target,
-      target: guestEndpoint(target.target, client, by.onError),
+      target: {
+        ...guestEndpoint(target.target, client, by.onError),
+        lastReplyAt: isTrafficTold ? () => lastReplyAt : undefined,
+      },
     }));
     const earlierSetup =
       setupFile === undefined
@@ -224,6 +232,10 @@ async function main(): Promise<void> {
       if (lone !== undefined) return workload?.lone(lone);
       const [word = "", argument = ""] = line.trim().split(/\s+/);
       const deadline = Number(argument);
+      if (word === "replied") {
+        lastReplyAt = Number(argument);
+        return;
+      }
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");
       const hasDeadline = argument !== "" && Number.isSafeInteger(deadline);
       const isStop = (word === "drain" || word === "finish") && hasDeadline;

@@ -6,9 +6,11 @@
 import type { Clock, Endpoint } from "../rig/connection.ts";
 import { HarnessError } from "../support/errors.ts";
 import { hideSecrets } from "../support/secrets.ts";
+import { hasReached, REACH_HINT, UNREACHED } from "./reach.ts";
 import { isUrl } from "./registry.ts";
 
 const PING_EVERY_US = 2_000;
+const REACHED_WITHIN_MS = 10_000;
 /** How Redis, PostgreSQL, MySQL and NATS refuse a login. */
 const REFUSED_LOGIN = /WRONGPASS|NOAUTH|password|Access denied|Authorization Violation/i;
 const FOR_LOGIN = "Give the password in REDISCLI_AUTH, PGPASSWORD, MYSQL_PWD or NATS_PASSWORD.";
@@ -21,12 +23,16 @@ export interface Readiness {
   readonly isClosed: () => boolean;
 }
 
-/** @throws HarnessError WORKLOAD_FAILED unless every place replies in time */
+/**
+ * @throws HarnessError WORKLOAD_FAILED unless every place replies in time; BAD_REQUESTS if a URL
+ *   does not lead to the cluster
+ */
 export async function awaitService(
   clock: Clock,
   places: readonly { readonly target: Endpoint }[],
   { readyMs, timeoutMs, workload = "", isClosed }: Readiness,
 ): Promise<void> {
+  const reach = { sentAt: clock.now(), withinMs: REACHED_WITHIN_MS, isClosed };
   let unanswered = places.length;
   let isOver = false;
   let why = "no reply";
@@ -48,6 +54,11 @@ export async function awaitService(
   const isReady = await clock.until(() => unanswered === 0 || isClosed(), deadline);
   isOver = true;
   for (const session of sessions) session.close();
+  const [first] = places;
+  if (isReady && isUrl(workload) && first && !(await hasReached(clock, first.target, reach))) {
+    const message = hideSecrets(`the request to ${workload} ${UNREACHED}`);
+    throw new HarnessError("BAD_REQUESTS", message, { hint: REACH_HINT });
+  }
   if (isReady) return;
   const [subject, hint] = isUrl(workload)
     ? [workload, "Check the URL, and the options method, body and status."]

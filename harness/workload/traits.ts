@@ -87,3 +87,10 @@ export function originsOf(workload = ""): readonly Address[] {
   const urls = isUrl(workload) ? [workload] : lines.map(({ text }) => text);
   return urls.map(addressOfUrl).filter(({ address }) => address !== CLUSTER_HOST);
 }
+
+/** The host that gets the writes. Undefined if it is the cluster itself, or there are no requests. */
+export function writeOriginOf(workload = ""): Address | undefined {
+  const url = isUrl(workload) ? workload : traitsOf(workload).requests?.origins()[0]?.text;
+  const origin = url === undefined ? undefined : addressOfUrl(url);
+  return origin?.address === CLUSTER_HOST ? undefined : origin;
+}

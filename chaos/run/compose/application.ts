@@ -5,19 +5,21 @@
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import type { Container } from "../../../harness/bed/containers/engine/container.ts";
 import { Containers } from "../../../harness/bed/containers/engine/containers.ts";
+import { sampleOf } from "../../../harness/bed/containers/engine/saved-log.ts";
 import {
   notReady,
   type StartUp,
   untilHealthy,
 } from "../../../harness/bed/containers/engine/start-up.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
+import { isErrorLine } from "../../../harness/check/logs/error-lines.ts";
 import { behindPublished, type Stack } from "../../../harness/docker/file/stack.ts";
 import type { RunProject } from "../../../harness/docker/project.ts";
 import { nodesBefore, requireOrigin } from "../../../harness/guests/compose/project/application.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
-import type { WorkerCalls } from "./protocol.ts";
+import type { ServiceError, WorkerCalls } from "./protocol.ts";
 
 const POLL_MS = 25;
 /** Enough of a log to hold the cause of an exit. */
@@ -30,6 +32,7 @@ export interface ApplicationSetup {
   readonly file: string;
   /** Where the requests go. */
   readonly origins: readonly Address[];
+  readonly writeOrigin: Address | undefined;
   readonly startMs: number;
   readonly onProgress: (line: string) => void;
   readonly signal: AbortSignal | undefined;
@@ -74,6 +77,22 @@ export class Application implements StartUp {
   /** The services that start once the guest serves. */
   get late(): readonly Container[] {
     return this.containers.all.filter((container) => !this.#early.includes(container));
+  }
+
+  /** The service that gets the writes. Undefined if it is a member. */
+  get receiver(): string | undefined {
+    const { writeOrigin, members } = this.setup;
+    const [node] = writeOrigin ? requireOrigin(this.project.deployment, writeOrigin) : [];
+    return node === undefined || members.includes(node.service) ? undefined : processOf(node.name);
+  }
+
+  /** A sample of the errors in the services' logs. */
+  async readErrors(): Promise<readonly ServiceError[]> {
+    const logs = this.containers.all.map(async ({ name, node }) => {
+      const errors = (await this.containers.stampedLog(name)).filter((it) => isErrorLine(it.text));
+      return sampleOf(errors).map((line) => ({ ...line, process: processOf(node.name) }));
+    });
+    return (await Promise.all(logs)).flat();
   }
 
   now(): Micros {

@@ -49,7 +49,7 @@ import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { originsOf, traitsOf } from "../../../harness/workload/traits.ts";
+import { originsOf, traitsOf, writeOriginOf } from "../../../harness/workload/traits.ts";
 import type { RunOptions } from "../run.ts";
 import { Application } from "./application.ts";
 import { startContainers } from "./cluster-containers.ts";
@@ -240,7 +240,8 @@ async function startWithApplication(
   const file = fileWith(copies);
   const origins = originsOf(workload);
   const members = guest.members.map(({ name }) => name);
-  const setup = { members, file, origins, startMs, onProgress, signal };
+  const writeOrigin = writeOriginOf(workload);
+  const setup = { members, file, origins, writeOrigin, startMs, onProgress, signal };
   const application = new Application(project, setup);
   const cluster = clusterServicesOf(spec);
   await project.docker("volume", "create", ROOTS_VOLUME);

@@ -5,6 +5,7 @@
  */
 
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
+import type { StampedLine } from "../../../harness/bed/containers/engine/saved-log.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
@@ -77,12 +78,19 @@ export interface Update {
   readonly proofs: readonly Proof[];
 }
 
+export interface ServiceError extends StampedLine {
+  readonly process: string;
+}
+
 export interface CallerCalls<PointResult = unknown> {
   progress(line: string): void;
   /** A secret that the worker has learned. The caller saves the logs of the application. */
   addSecret(pattern: SecretPattern): void;
   /** Starts the application, if there are requests, once the protected service serves. */
   startApplication(): Promise<FieldsOf<"application"> | null>;
+  /** The service of the application that gets the writes, if one does. */
+  receiver(): string | undefined;
+  readErrors(): Promise<readonly ServiceError[]>;
   /** Returns whether the condition that the caller waits for now holds. */
   update(update: Update): boolean;
   /** A result of `measure` that already answers its question. The measurement goes on. */

@@ -71,7 +71,14 @@ export async function startSession<Job = never, Result = unknown>(
     return around ?? null;
   };
   const worker: Session<WorkerCalls<Job, Result>>["worker"] = connectRpc(
-    { progress, update, answer, startApplication, addSecret: addSecretPattern },
+    {
+      progress,
+      update,
+      answer,
+      startApplication,
+      ...questionsTo(application),
+      addSecret: addSecretPattern,
+    },
     child.stdout,
     child.stdin,
   );
@@ -105,6 +112,15 @@ export async function startSession<Job = never, Result = unknown>(
   };
   if (around !== undefined) await sendInputs(session, application && workload);
   return session;
+}
+
+function questionsTo(
+  application: Deployed["application"],
+): Pick<CallerCalls, "receiver" | "readErrors"> {
+  return {
+    receiver: () => application?.receiver,
+    readErrors: async () => (await application?.readErrors()) ?? [],
+  };
 }
 
 /** Ctrl-C does not reach the worker. It arrives as a call, so that the record survives. */

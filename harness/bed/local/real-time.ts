@@ -99,8 +99,8 @@ export abstract class RealTime {
     this.log.events = compactEvents(this.log.events, recent, (event) => event);
   }
 
-  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
-    this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
+  report<Name extends EventName>(what: Name, fields: FieldsOf<Name>, at = this.now()): void {
+    this.log.add(asRunEvent({ ...fields, at, source: "harness", what }));
   }
 }
 

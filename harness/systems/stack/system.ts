@@ -9,7 +9,14 @@ import { notReady } from "../../bed/containers/engine/start-up.ts";
 import { flowsBetween } from "../../bed/containers/network/flows.ts";
 import { faultsOf } from "../../check/shared/events.ts";
 import { networkOwner } from "../../docker/file/deployment.ts";
-import { CLIENT_NODES, JOB_HINT, type Stack, type StackNode } from "../../docker/file/stack.ts";
+import {
+  behindPublished,
+  CLIENT_NODES,
+  JOB_HINT,
+  nodesNamed,
+  type Stack,
+  type StackNode,
+} from "../../docker/file/stack.ts";
 import type { Micros } from "../../record/types.ts";
 import { type Address, type ReusableDeployment, TIMEOUT_MS } from "../../rig/connection.ts";
 import type { Spare, StartContext } from "../../rig/definition.ts";
@@ -30,6 +37,7 @@ import { RoleWatch } from "../../servers/external/watch.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/random/forked-random.ts";
+import { writeOriginOf } from "../../workload/traits.ts";
 import { containerFaults } from "./container-faults.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";
@@ -193,6 +201,11 @@ export class StackSystem {
   async #startLoad(spec: WorkloadSpec, onProgress?: (line: string) => void): Promise<Workload> {
     const bed = this.#bed;
     const startedAt = bed.now();
+    const origin = writeOriginOf(spec.workload);
+    const [receiver] = origin
+      ? nodesNamed(this.#stack, behindPublished(this.#stack, origin).address)
+      : [];
+    if (receiver !== undefined) bed.report("write-receiver", { service: receiver.name });
     const load = await this.#clients.rigMembers().startWorkload(spec, onProgress);
     this.#possibleJobs = this.#possibleJobs.filter(
       ({ name }) => !bed.containers.of(name).isFinished,

@@ -73,6 +73,8 @@ export interface NodesOptions {
 }
 
 export class Nodes implements Launcher {
+  /** When a switch last passed on a reply of a guest, as far as it has reported. */
+  lastReplyAt = 0;
   readonly bed: RealBed;
   readonly options: NodesOptions;
   readonly views: HostViews;
@@ -245,6 +247,8 @@ export class Nodes implements Launcher {
     const { isKept, periodic } = this.options;
     const { clock, log, processes } = this.bed;
     // `outputs` is a switch's running count of the replies from a host, which the checkers read.
+    if (what === "outputs")
+      this.lastReplyAt = Math.max(this.lastReplyAt, Number(fields["lastAtUs"]) - clock.startUs);
     if (isKept && what === "outputs") return;
     if (what === "hardware") {
       this.hardware.take(child, fields);

@@ -50,6 +50,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     clients,
     ping: () => pingOf(configuredGuestOf(run.spec)),
     unreachable: () => nodes.unreachable(),
+    lastReplyAt: () => nodes.lastReplyAt,
     hasRepliedSince: (at) =>
       vms.every((vm) => {
         const last = bed
@@ -118,11 +119,12 @@ function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
 }
 
 function startClients(
-  { bed, options, files }: Nodes,
+  nodes: Nodes,
   run: Run,
   spec: WorkloadSpec,
   onProgress?: (line: string) => void,
 ): Promise<Workload> {
+  const { bed, options, files } = nodes;
   const { plan } = bed;
   const targets = switchesOf(spec, plan.topology).flatMap((site) =>
     plan.vms.map((vm) => {
@@ -143,6 +145,7 @@ function startClients(
     scenario: run.scenario,
     seed: run.spec.seed,
     client: configuredGuestOf(run.spec).client ?? KV_CLIENT,
+    lastReplyAt: () => nodes.lastReplyAt,
     onSpawn: (child) => bed.processes.adopt(child),
     onError: (error) => bed.breakBy(error),
     onChange: () => bed.log.wake(),

@@ -13,6 +13,7 @@ import { within } from "../../bed/process/deadline.ts";
 import { readLines } from "../../bed/process/lines.ts";
 import { nameOfExit } from "../../bed/process/ready.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
+import type { Micros } from "../../record/types.ts";
 import type { ProbeStatus } from "../../rig/client.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -31,6 +32,8 @@ import { parseWith } from "./control-messages.ts";
 const READY_FACTOR = 2.5;
 /** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;
+/** A switch reports its traffic this often. */
+const TELL_TRAFFIC_EVERY_MS = 20;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const probeStatus = v.object({
@@ -79,6 +82,8 @@ export interface WorkloadOptions {
   readonly clock: RunClock;
   readonly scenario: string;
   readonly seed: number;
+  /** As that of an `Endpoint`. The clients need it only until they are ready. */
+  readonly lastReplyAt?: () => Micros;
   /** Called with the process as soon as it exists, before it is ready. */
   readonly onSpawn: (child: Child) => void;
   readonly onChange: () => void;
@@ -94,7 +99,7 @@ export interface WorkloadOptions {
 export async function startWorkloadProcess(options: WorkloadOptions): Promise<Workload> {
   const { spec, targets, client, setupFile, secretsFile, runDir, clock, scenario, seed } = options;
   const history = { historyFile: join(runDir, RUN_FILES.history), runStartUs: clock.startUs };
-  const files = { setupFile, secretsFile };
+  const files = { setupFile, secretsFile, isTrafficTold: options.lastReplyAt !== undefined };
   const content = { schema: 1, spec, targets, client, ...files, ...history, scenario, seed };
   const file = join(runDir, "workload.json");
   writeFileSync(file, `${JSON.stringify(content, null, 2)}\n`);
@@ -107,6 +112,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   });
   options.onSpawn(child);
   const received = listen(child, options);
+  tellTraffic(child, options, received.ready);
   const readyMs = traitsOf(spec.workload).startMs ?? READY_FACTOR * readyMsOf(spec);
   await within(received.ready, readyMs, () =>
     failed(child, `no answer of the guest within ${readyMs} ms`),
@@ -157,6 +163,14 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       }
     },
   };
+}
+
+function tellTraffic(child: Child, { lastReplyAt }: WorkloadOptions, ready: Promise<void>): void {
+  if (lastReplyAt === undefined) return;
+  const tell = (): boolean => child.stdin.write(`replied ${lastReplyAt()}\n`);
+  const timer = setInterval(tell, TELL_TRAFFIC_EVERY_MS).unref();
+  const stop = (): void => clearInterval(timer);
+  ready.then(stop, stop);
 }
 
 function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions) {

@@ -138,6 +138,7 @@ export function requestEndpoint(
 ): Endpoint {
   return {
     operations: ["ping"],
+    lastReplyAt: cluster.lastReplyAt,
     pace: { connections: 1, window: 1, retryMs: 50 },
     dial({ opened, timeoutMs = TIMEOUT_MS, keepAlive } = {}): SystemSession {
       const via = new HttpSender(cluster, timeoutMs, keepAlive);

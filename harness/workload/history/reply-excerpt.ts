@@ -10,12 +10,15 @@ const HTML_START = /^\s*<(?:!doctype html|html|head|body|div|h1|p|br|b)\b/i;
 const INVISIBLE_ELEMENT = /<(style|script|title)\b[\s\S]*?(?:<\/\1>|$)/gi;
 const TAG = /<[^<>]*>/g;
 
+/** What a browser shows of the start of a page. Any other body is unchanged. */
+export function textOf(body: string): string {
+  const start = body.slice(0, FAILED_BODY_READ_MAX);
+  return HTML_START.test(start) ? start.replace(INVISIBLE_ELEMENT, "").replace(TAG, " ") : body;
+}
+
 /** One line, without markup and without secrets. */
 export function excerptOf(body: string): string {
-  const start = hideSecrets(body).slice(0, FAILED_BODY_READ_MAX);
-  const text = HTML_START.test(start)
-    ? start.replace(INVISIBLE_ELEMENT, "").replace(TAG, " ")
-    : start;
+  const text = textOf(hideSecrets(body)).slice(0, FAILED_BODY_READ_MAX);
   const line = text.replace(/\s+/g, " ").trim();
   if (line.length <= EXCERPT_LENGTH_MAX) return line;
   return `${line.slice(0, EXCERPT_LENGTH_MAX).replace(/[^\s"]*$/, "")}…`;

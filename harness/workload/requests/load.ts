@@ -13,6 +13,7 @@ import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
 import type { Choice, KeyValueChoice } from "../history/choice.ts";
 import type { Recorder, Slot } from "../history/recorder.ts";
+import { hasReached } from "../reach.ts";
 import { firstWrite } from "./proof/first-write.ts";
 import { confirm, prove } from "./proof/proof.ts";
 import type { WithCopy } from "./read-back/capacity.ts";
@@ -300,6 +301,8 @@ export class RequestLoad {
       now: () => clock.now() / 1_000,
       pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
       isClosed,
+      hasReached: (sentAtMs, withinMs) =>
+        hasReached(clock, target, { sentAt: 1_000 * sentAtMs, withinMs, isClosed }),
       hideSecrets: (text) => redact(hideSecrets(text)),
     };
   }

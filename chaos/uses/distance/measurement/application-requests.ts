@@ -58,7 +58,11 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
     return { write };
   }
   // With this identity, the clients of the failover do not repeat the setup.
-  const target = { ...endpoint, deployment: { identity: rig.real ?? rig } };
+  const target = {
+    ...endpoint,
+    lastReplyAt: rig.lastReplyAt,
+    deployment: { identity: rig.real ?? rig },
+  };
   const file = requests.open({ clock: rig.clientClock, target, options: workload.options });
   const { startMs } = client.application;
   await session

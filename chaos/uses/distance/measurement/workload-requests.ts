@@ -59,7 +59,11 @@ export function workloadSource(
   const atOtherSite = endpointOf(rig, spec, "b");
   const { replacesProbe, requests } = traitsOf(name);
   if (replacesProbe) {
-    const target = { ...endpoint, deployment: { identity: rig.real ?? rig } };
+    const target = {
+      ...endpoint,
+      lastReplyAt: rig.lastReplyAt,
+      deployment: { identity: rig.real ?? rig },
+    };
     const file = requests?.open({ clock: rig.clientClock, target, isTimedOnly: true });
     const seatAt = (cluster: Endpoint): Seat => {
       const http = file?.endpoint(cluster) ?? httpEndpoint(new URL(name), options, cluster);

@@ -32,7 +32,10 @@ fi
 [ -n "${FAULTLINE_BOOT:-}" ] || sh "${0%/*}/files.sh" "$1" 2>/dev/null 3>&- 4>&- &
 
 status=0
-unshare --pid --fork --mount-proc busybox sh "${0%/*}/supervisor.sh" "$@" 3>&- || status=$?
+# The overlays are mounted in a new namespace, which ../files/overlays.ts sees through this link.
+# shellcheck disable=SC2016
+sh -c 'busybox ln -s "/proc/$$/root" "$0" && exec "$@"' "$run/root" \
+  unshare --pid --fork --mount-proc busybox sh "${0%/*}/supervisor.sh" "$@" 3>&- || status=$?
 # The kernel outlives a container's exit, so its unsynced writes are kept.
 sync -f "$1"
 # vm/qemu.sh is about to fail without these disks, and cannot report a code.

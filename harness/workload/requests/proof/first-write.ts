@@ -1,5 +1,6 @@
 /** Waits until an application serves the setup and the write of a `.http` request file. */
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../check/clients/rate-limit.ts";
+import { REACH_HINT, UNREACHED } from "../../reach.ts";
 import { lacking } from "../sending/application.ts";
 import type { Exchange } from "../sending/exchange.ts";
 import { nextId } from "../sending/ids.ts";
@@ -31,6 +32,22 @@ export async function firstWrite(
   return untilServed(reader, readyMs, noun, () => application.write(via, nextId()), onProgress);
 }
 
+/** As `firstWrite`. It also refuses a write that has not reached the cluster, before a second one. */
+export async function firstWriteToCluster(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+): Promise<Exchange | null> {
+  const { application, via, lagMs, isEmulated } = reader;
+  await untilServed(reader, readyMs, "setup", () => application.setUp(via), onProgress);
+  const sentAtMs = reader.now();
+  const first = await firstWrite(reader, readyMs, onProgress);
+  if (first === null || (await reader.hasReached(sentAtMs, isEmulated ? readyMs : lagMs)))
+    return first;
+  const hint = `${REACH_HINT} If it does so later, raise --workload-option drainMs.`;
+  throw refusal(reader, `${first.request.at}: the first write ${UNREACHED}`, [first], hint);
+}
+
 /**
  * Null if there was nothing left to send, or the load was closed. A long wait names its failure, so
  * that the user need not sit it out to learn of a wrong request.
@@ -56,7 +73,10 @@ async function untilServed(
       const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
       const advice = isRateLimited(failure) ? `${RATE_LIMIT_ADVICE}.` : CORRECT;
       if (isRefused) throw refusal(reader, why, [done], advice);
-      const hint = "Check the URL and its port, and the logs in the run folder.";
+      const hint =
+        reply === null
+          ? "Check the URL and its port, and the logs in the run folder."
+          : "The request reached a server, which failed. The services' logs are in the run folder.";
       throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");
     }
     if (reader.now() - began > REFUSED_FOR_MS && !reportedStatuses.has(reply?.status)) {

@@ -14,7 +14,7 @@ import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import { allowLinesOf } from "../syntax/allowances.ts";
 import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
-import { CORRECT, firstWrite, type Progress } from "./first-write.ts";
+import { CORRECT, firstWrite, firstWriteToCluster, type Progress } from "./first-write.ts";
 import { describePurpose } from "./purpose.ts";
 import { refusal } from "./transcript.ts";
 import { learnWhole } from "./whole-writes.ts";
@@ -24,7 +24,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   const { application } = reader;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
-  const first = await firstWrite(reader, readyMs, onProgress);
+  const first = await firstWriteToCluster(reader, readyMs, onProgress);
   const all = application.file.reads.map((read) => new Inquiry(reader, read));
   if (all.length === 0 || first === null) return;
   onSlowStep?.("testing that the reads find the writes");

@@ -18,6 +18,8 @@ export interface Reader {
   /** Ends early if the load is closed. */
   pause(ms: number): Promise<unknown>;
   isClosed(): boolean;
+  /** Waits until the cluster has traffic after that time. False if it has none. */
+  hasReached(sentAtMs: number, withinMs: number): Promise<boolean>;
   /** Hides the secrets of the file and of the system. Call it before a text is cut or wrapped. */
   hideSecrets(text: string): string;
 }
