@@ -9,6 +9,7 @@ import { acceleratorIn } from "../../harness/check/native/accelerator.ts";
 import { usesRealSites } from "../../harness/record/beds.ts";
 import { cellOf } from "../../harness/record/cells.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
+import { VERDICT_SCHEMA } from "../../harness/record/schemas.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
@@ -32,11 +33,20 @@ type Identity = Pick<
 >;
 
 export function identityOf(plan: Plan, events: readonly RunEvent[] = []): Identity {
-  const { schema, scenario, seed, bed, topology, vary } = plan;
+  const { scenario, seed, bed, topology, vary } = plan;
   const { name, level = plan.level } = systemOf(topology);
   const system = topology.system === undefined ? {} : { system: { name } };
   const conditions = conditionsOf(plan, events);
-  return { schema, scenario, seed, bed, level, conditions, ...system, ...(vary && { vary }) };
+  return {
+    schema: VERDICT_SCHEMA,
+    scenario,
+    seed,
+    bed,
+    level,
+    conditions,
+    ...system,
+    ...(vary && { vary }),
+  };
 }
 
 export function conditionsOf(

@@ -10,7 +10,13 @@ import { timelineOf } from "../../harness/check/timeline/timeline.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { isFields } from "../../harness/record/parse.ts";
-import { readDocument, readEvents, readHistory } from "../../harness/record/reader.ts";
+import {
+  readDocument,
+  readEvents,
+  readHistory,
+  readObject,
+  readVerdictFields,
+} from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type {
@@ -19,6 +25,7 @@ import type {
   Gates,
   VerdictDocument,
 } from "../../harness/record/types.ts";
+import { comparableVerdict } from "../../harness/record/upgrade/verdict.ts";
 import { checkSchema } from "../../harness/record/verdict-file.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { hasCapability } from "../../harness/systems/registry.ts";
@@ -47,7 +54,8 @@ export interface Recheck extends VerdictDocument {
 export function recheckRun(path: string, given: string): Recheck {
   for (const file of [RUN_FILES.history, RUN_FILES.events]) checkFileSize(join(path, file));
   const plan = planIn(join(path, RUN_FILES.plan), given);
-  const stored = storedIn(join(path, RUN_FILES.verdict));
+  const verdictPath = join(path, RUN_FILES.verdict);
+  const stored = storedIn(verdictPath);
   const historyPath = join(path, RUN_FILES.history);
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
@@ -77,7 +85,10 @@ export function recheckRun(path: string, given: string): Recheck {
     broken: stored.broken,
   };
   const document = withAssertions(recomputed, assertionsIn(stored));
-  const differences = stored.document === null ? null : differencesOf(stored.document, document);
+  const differences =
+    stored.document === null
+      ? null
+      : differencesOf(comparableVerdict(readObject(verdictPath), { ...document }), document);
   return {
     ...document,
     stored: differences === null ? null : { isSame: differences.length === 0, differences },
@@ -116,7 +127,7 @@ function evidenceIn(folder: string): Evidence {
   return evidenceOf({ plan, setup: setupIn(folder, plan), lines: history.lines, events });
 }
 
-/** Today's definitions stand in if the record has none, as before 0.11.0, or that of another plan. */
+/** Today's definitions stand in if the record has none, or that of another plan. */
 function setupIn(folder: string, plan: Plan): Setup {
   const path = join(folder, RUN_FILES.setup);
   if (!existsSync(path)) return setupOf(plan);
@@ -169,7 +180,7 @@ interface Stored {
 
 function storedIn(path: string): Stored {
   if (!existsSync(path)) return { document: null, broken: null, isUnfinished: false };
-  const document = readDocument(path);
+  const document = readVerdictFields(path);
   const broken = document["broken"];
   if (typeof broken !== "object" || broken === null)
     return { document, broken: null, isUnfinished: checksByName(document["checks"]).has("run") };
@@ -197,7 +208,7 @@ function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly str
   if (path === "" && isFields(stored) && isFields(fresh)) {
     const { checks, notJudged: _, tested: _wording, quotes: _quotes, ...figures } = stored;
     return [
-      ...differentChecks(checks, fresh["checks"], fresh["notJudged"]),
+      ...differentChecks(checks, fresh["checks"]),
       ...Object.keys(figures).flatMap((name) => differencesOf(stored[name], fresh[name], name)),
     ];
   }
@@ -215,19 +226,13 @@ function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly str
   return [`${path}: stored ${clipped(before, 120)}, now ${clipped(after, 120)}`];
 }
 
-function differentChecks(stored: unknown, judged: unknown, skipped: unknown): readonly string[] {
+function differentChecks(stored: unknown, judged: unknown): readonly string[] {
   const before = checksByName(stored);
   const after = checksByName(judged);
   const names = [...new Set([...before.keys(), ...after.keys()])];
   return names.flatMap((name) => {
     const old = before.get(name) ?? "nothing";
     const fresh = after.get(name) ?? "nothing";
-    // Version 0.1.0 did not have this check.
-    if (name === "liveness" && old === "nothing" && fresh === "pass") return [];
-    // Earlier versions stored a check that judged nothing as passed.
-    if (checksByName(skipped).has(name) && !/fail|unknown/.test(old + fresh)) return [];
-    if (name === "split-brain" && old === "nothing" && before.get("one-runner") === "fail")
-      return [];
     return old === fresh ? [] : [`check ${name}: stored ${old}, now ${fresh}`];
   });
 }

@@ -1,6 +1,6 @@
 /** The codes of check results. Code that depends on a result reads these, never its wording. */
 
-/** Tells apart results with the same name and verdict. `codeOf` reads it, also in older records. */
+/** Tells apart results with the same name and verdict. */
 export const CHECK_CODES = [
   /** The check failed, and so passes, because the scenario expects that. */
   "violated-as-expected",

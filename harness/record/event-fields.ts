@@ -211,6 +211,8 @@ interface HostEvents {
     boot: string;
     why: string;
     stalledMs?: number;
+    /** With `trapped`: the guest ended by itself, although no `guest-exited` says so. */
+    isOwnExit?: true;
   };
   console: { boot: string; line: string };
   "guest-mounted": None;

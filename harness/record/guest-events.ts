@@ -21,7 +21,8 @@ export interface GuestEvents {
   "standby-without-kvm": { why: string };
   /** A checkpointed VM has called this name or address outside itself, and was refused. */
   "guest-outgoing": { target: string };
-  "guest-load": { isBusy: boolean; busyShare?: number };
+  /** Of the time since the last report. With `untilUs` it holds until then, or if null while the VM replies. */
+  "guest-load": { isBusy: boolean; busyShare: number; untilUs?: number | null };
   /**
    * A member of a compose guest changed its state. `recreated`: its writable layer was dropped.
    * `status` is that of its exit. Each boot begins with `waiting`, and each start leaves the
@@ -36,16 +37,14 @@ export interface GuestEvents {
   /** A native guest's page cache was written back, unless that took too long. `fromAtUs`: after a fault. */
   "written-back": { isDone: boolean; fromAtUs?: number };
   "files-damaged": VolumeDamage;
-  /** Only in records of 0.11.0: a reboot lost or emptied so many files that were written under load. */
-  "files-lost": { volume: string; members: readonly string[]; count: number; example: string };
   /** The guest's files could not be listed, so `files-damaged` may be missing. */
   "files-not-listed": { when: "before" | "after" };
   /** At each boot of a compose guest: what its takeovers do. */
   "guest-boot": BootPlan;
   /** Why a compose guest is about to end. node/native/boot-failures.ts lists the codes. */
   "guest-failed": { code: string; member?: string; hint: string };
-  /** Only in records up to 0.9.0: the folders in which a compose service kept unmirrored data. */
-  "guest-data": { outside: readonly string[] };
+  /** A warning for the verdict, whose evidence the record has only in words. */
+  "guest-warning": { text: string };
   /** The files that an isolated program wrote outside the volume. */
   "guest-files": { host: string; count: number; latest: readonly string[] };
   /** At the end of the fault phase: a native guest's last line, and its commonest error since it served. */

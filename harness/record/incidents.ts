@@ -21,7 +21,7 @@ export interface GapFigures {
   readonly isLowerBound?: boolean;
   /** The sites of which that is true. `isLowerBound` describes the site of `downtimeMs`. */
   readonly lowerBoundSites?: readonly string[];
-  /** Empty where an earlier release had no probe, and timed the hosts' reports instead. */
+  /** Empty if no probe measured it. */
   readonly downtimeBySiteMs: Readonly<Record<string, number>>;
   /** How far a gap may be from the true one. */
   readonly resolutionMs: number;
@@ -57,8 +57,8 @@ export interface Incident extends GapFigures {
   readonly peakBlocks: number | null;
   /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
   readonly redundantMs: number | null;
-  /** The number of periods that `redundantMs` adds up. Absent before 0.10.0. */
-  readonly redundancyLosses?: number;
+  /** The number of periods that `redundantMs` adds up. Null: not counted. */
+  readonly redundancyLosses: number | null;
 }
 
 export interface StoredIncident extends Incident {
@@ -111,7 +111,7 @@ const incident = v.object({
   isUnprotected: v.exactOptional(v.boolean()),
   peakBlocks: figure,
   redundantMs: figure,
-  redundancyLosses: v.exactOptional(v.number()),
+  redundancyLosses: v.optional(figure, null),
   curve: v.array(point),
 });
 const logSchema = v.object({

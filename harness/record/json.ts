@@ -1,6 +1,7 @@
 /** Serializes the documents, history lines and events of a run folder with a fixed key order. */
 
 import { unreachable } from "../support/errors.ts";
+import { EVENTS_SCHEMA } from "./schemas.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 
 /**
@@ -109,9 +110,9 @@ export function encodeHistoryLine(line: HistoryLine): string {
   }
 }
 
-/** One line of `events.ndjson`, without the line end. */
-export function encodeEvent(event: RunEvent): string {
-  return canonicalJson(event);
+/** One line of `events.ndjson`, without the line end. The first has the file's version. */
+export function encodeEvent(event: RunEvent, index: number): string {
+  return canonicalJson(index === 0 ? { ...event, schema: EVENTS_SCHEMA } : event);
 }
 
 function ordered(value: unknown): unknown {

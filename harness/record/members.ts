@@ -14,7 +14,7 @@ export interface MemberChange {
     | "exited"
     | "left-down";
   status?: number;
-  /** With `waiting`, since 0.11.0. A member that turns out to be a job later is `completed`. */
+  /** With `waiting`. A member that turns out to be a job later is `completed`. */
   hasCheck?: boolean;
   isJob?: boolean;
   /** With `waiting`: the requests go through it, or through a member that depends on it. */

@@ -1,6 +1,8 @@
 /**
  * Validates the parsed lines of `history.ndjson` and `events.ndjson`. An invalid line yields a
  * reason, to which the caller adds the file and line number.
+ *
+ * The checks are plain code, since valibot made `check` of 200,000 operations take 15% longer.
  */
 
 import * as v from "valibot";
@@ -20,7 +22,7 @@ export type Parsed<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly why: string };
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 type Role = Extract<HistoryEvent, { type: "invoke" }>["role"];
 
 const OPERATIONS = {

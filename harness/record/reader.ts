@@ -5,9 +5,12 @@
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { HarnessError, messageOf } from "../support/errors.ts";
-import { isFields, type Parsed, parseEvent } from "./parse.ts";
+import { type Fields, isFields, type Parsed } from "./parse.ts";
+import { knownSchema } from "./schemas.ts";
 import { type HistoryLine, RECORD_SCHEMA, type RunEvent } from "./types.ts";
+import { EventsDoor } from "./upgrade/events.ts";
 import { HistoryDoor } from "./upgrade/history.ts";
+import { currentVerdict } from "./upgrade/verdict.ts";
 
 /** Maximum line length in bytes. A list of 64 elements of 100 bytes takes 7 KiB. */
 const LINE_MAX = 16 * 1024 * 1024;
@@ -55,7 +58,12 @@ export function* historyLines(path: string): Generator<HistoryLine, Truncation |
 
 /** @throws HarnessError BAD_RECORD naming file and line */
 export function* eventLines(path: string): Generator<RunEvent, Truncation | null> {
-  return yield* parsedLines(path, parseEvent);
+  const door = new EventsDoor(path);
+  try {
+    return yield* parsedLines(path, (value) => door.admit(value));
+  } finally {
+    yield* door.release();
+  }
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
@@ -69,20 +77,31 @@ export function readEvents(path: string): RecordFile<RunEvent> {
 }
 
 /**
- * A JSON document of a run folder.
+ * A JSON document whose format has only one version, such as a plan.
  *
  * @throws HarnessError BAD_RECORD when it is missing, not an object, or of another schema
  */
-export function readDocument(path: string): Readonly<Record<string, unknown>> {
+export function readDocument(path: string): Fields {
+  const document = readObject(path);
+  knownSchema(document["schema"], RECORD_SCHEMA, path);
+  return document;
+}
+
+/**
+ * A `verdict.json` in today's format, for a reader that tolerates damaged fields.
+ *
+ * @throws HarnessError BAD_RECORD
+ */
+export function readVerdictFields(path: string): Fields {
+  return currentVerdict(readObject(path), path);
+}
+
+/** @throws HarnessError BAD_RECORD when it is missing or not an object */
+export function readObject(path: string): Fields {
   const text = reading(path, () => readFileSync(path, "utf8"));
   const parsed = parseJson(text);
   if (!parsed.ok) throw badRecord(path, null, parsed.why);
   if (!isFields(parsed.value)) throw badRecord(path, null, "expected an object");
-  const schema = parsed.value["schema"];
-  if (schema !== RECORD_SCHEMA) {
-    const why = `"schema" is ${JSON.stringify(schema)}, this reader knows ${RECORD_SCHEMA}`;
-    throw badRecord(path, null, why);
-  }
   return parsed.value;
 }
 

@@ -2,6 +2,10 @@
 import { HarnessError } from "../support/errors.ts";
 
 export const HISTORY_SCHEMA = 2;
+export const EVENTS_SCHEMA = 2;
+export const SWEEP_SCHEMA = 2;
+export const VERDICT_SCHEMA = 2;
+export const SUMMARY_SCHEMA = 2;
 
 /**
  * @param place the file, and the line if it has lines

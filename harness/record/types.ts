@@ -19,6 +19,7 @@ import type { Loss } from "./loss.ts";
 import type { OwnCalls } from "./own-calls.ts";
 import type { Variation } from "./variation.ts";
 
+/** Of plans, other documents and `--json` output. schemas.ts has the formats with a higher one. */
 export const RECORD_SCHEMA = 1;
 
 export type { EventName, RunEvent } from "./events.ts";
@@ -139,14 +140,14 @@ export interface Recovery {
   readonly stages: Stages;
   /** Time to redundancy: all the time without it after the fault. Null: it was not restored. */
   readonly redundantMs: number | null;
-  /** The number of periods that `redundantMs` adds up. Absent in records before 0.10.0. */
-  readonly redundancyLosses?: number;
+  /** The number of periods that `redundantMs` adds up. Null: not counted. */
+  readonly redundancyLosses: number | null;
   /** For most of that time the copies were in sync, but only one host could continue alone. */
   readonly isPreElected?: true;
   /** Other gaps between acknowledgements that exceed 5 × the longest baseline gap. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
-  /** Absent in records of version 0.1.0. */
-  readonly writeLatencyMs?: FaultLatency;
+  /** Null: not measured. */
+  readonly writeLatencyMs: FaultLatency | null;
   /**
    * Only where requests went through a user's application: its part of the downtime, from the
    * protected service's return to the first acknowledged write. Null without a takeover.
@@ -185,7 +186,7 @@ export interface FlushAim {
   readonly files: readonly string[];
 }
 
-/** The figures over time are absent where none were measured: servers, Level 1, older records. */
+/** The figures over time are absent where none were measured, as for servers and Level 1. */
 export interface Divergence extends Partial<DivergenceOverTime> {
   /**
    * Set for a server under test, where the counts below are of keys, or of copies whose digests
@@ -262,8 +263,11 @@ export interface VerdictDocument {
   readonly bed: string;
   /** 0 for a system without protection levels. */
   readonly level: number;
-  /** The guest, topology, timeouts and load. Runs are compared only if these are equal. */
-  readonly conditions?: Readonly<Record<string, string>>;
+  /**
+   * The guest, topology, timeouts and load. Runs are compared only if these are equal. Null: not
+   * recorded.
+   */
+  readonly conditions: Readonly<Record<string, string>> | null;
   /** Present for a cell of an experiment. */
   readonly vary?: Variation;
   /**
@@ -310,8 +314,8 @@ export interface VerdictDocument {
     /** The workload has operations of its own, which `writes` does not count. */
     readonly hasOwnOperations?: true;
   };
-  /** Failovers that no step caused. Absent in an unfinished run, and in earlier releases. */
-  readonly falseFailovers?: number;
+  /** Failovers that no step caused. Null: not counted, as in an unfinished run. */
+  readonly falseFailovers: number | null;
   /** Only if the reads of a request file can show them, and the check `atomicity` has an answer. */
   readonly halfDoneWrites?: number;
   /** The calls that a suite passed to `measure`. Absent without any. */

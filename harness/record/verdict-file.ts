@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
 import { CHECK_CODES } from "./check-codes.ts";
 import { CONCERNS, EXCUSES } from "./excuse.ts";
-import { readDocument } from "./reader.ts";
+import { readVerdictFields } from "./reader.ts";
 import { storySchema } from "./story.ts";
 import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 import { variationSchema } from "./variation.ts";
@@ -60,10 +60,10 @@ const recovery = v.looseObject({
     figure,
   ),
   redundantMs: figure,
-  redundancyLosses: v.exactOptional(number),
+  redundancyLosses: figure,
   isPreElected: v.exactOptional(v.literal(true)),
   otherGaps: v.array(v.object({ atMs: number, gapMs: number })),
-  writeLatencyMs: v.exactOptional(v.object({ before: latency, during: latency, after: latency })),
+  writeLatencyMs: v.nullable(v.object({ before: latency, during: latency, after: latency })),
   applicationWaitMs: v.exactOptional(figure),
   pairMs: v.exactOptional(number),
   emulatorMs: v.exactOptional(number),
@@ -193,10 +193,10 @@ export const verdictSchema = v.looseObject({
   commit: text,
   checks: v.array(checkSchema),
   notJudged: v.exactOptional(v.array(v.object({ name: text, why: text }))),
-  conditions: v.exactOptional(v.record(text, text)),
+  conditions: v.nullable(v.record(text, text)),
   vary: v.exactOptional(variationSchema),
   recovery: v.array(recovery),
-  falseFailovers: v.exactOptional(number),
+  falseFailovers: figure,
   halfDoneWrites: v.exactOptional(number),
   ownCalls: v.exactOptional(ownCallsSchema),
   ...outcome,
@@ -226,7 +226,7 @@ export const verdictSchema = v.looseObject({
 
 /** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
 export function readVerdict(path: string): VerdictDocument {
-  const parsed = v.safeParse(verdictSchema, readDocument(path), { abortEarly: true });
+  const parsed = v.safeParse(verdictSchema, readVerdictFields(path), { abortEarly: true });
   if (parsed.success) return parsed.output;
   const field = v.getDotPath(parsed.issues[0]);
   throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {

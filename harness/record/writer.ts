@@ -44,11 +44,15 @@ export function writeDocument(path: string, document: unknown, isLasting = true)
   });
 }
 
-function openLines<Line>(path: string, encode: (line: Line) => string): LineWriter<Line> {
+function openLines<Line>(
+  path: string,
+  encode: (line: Line, index: number) => string,
+): LineWriter<Line> {
   const file = guarded(path, () => openSync(path, "ax"));
   let held = "";
   let failure: Error | null = null;
   let isOpen = true;
+  let count = 0;
   const flush = (): void => {
     if (failure !== null) throw failure;
     if (held === "") return;
@@ -68,7 +72,8 @@ function openLines<Line>(path: string, encode: (line: Line) => string): LineWrit
   return {
     write(line) {
       if (!isOpen) throw folderError(path, "a line was written after the close", null);
-      held += `${encode(line)}\n`;
+      held += `${encode(line, count)}\n`;
+      count += 1;
       if (held.length >= BUFFER_MAX || failure !== null) flush();
     },
     flush,

@@ -35,7 +35,7 @@ export interface Hello {
   readonly path: string | null;
   /** The run's secret: 32 hexadecimal digits. Never logged. */
   readonly secret: string;
-  /** The sender accepts a series of frames (series.ts). Older releases do not. */
+  /** The sender accepts a series of frames (series.ts). A host need not. */
   readonly series?: boolean | undefined;
 }
 

@@ -9,7 +9,7 @@
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import { cellOf } from "../../harness/record/cells.ts";
-import { RECORD_SCHEMA } from "../../harness/record/types.ts";
+import { SUMMARY_SCHEMA } from "../../harness/record/schemas.ts";
 import { scenarioOf } from "../model/campaign.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
 import { quoteTexts } from "../model/quotes.ts";
@@ -35,7 +35,7 @@ export function summarizeResults(
   const counts = { pass: 0, fail: 0, unknown: 0, broken: 0, skipped: 0 };
   for (const { status } of plannedCases(results)) counts[status] += 1;
   const verdict = worstVerdict(casesOf(results).map(({ status }) => status));
-  return { ...results, schema: RECORD_SCHEMA, verdict, counts };
+  return { ...results, schema: SUMMARY_SCHEMA, verdict, counts };
 }
 
 export function casesOf(results: Results): readonly TestCase[] {

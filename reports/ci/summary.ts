@@ -19,7 +19,7 @@ export interface RunEntry extends NamedRun {
   /** In a summary file: the run folder, relative to that file's folder. */
   readonly relativeRecord?: string;
   readonly tookMs: number;
-  /** The processor's model. Absent in summaries of earlier releases. */
+  /** The processor's model, if the record names it. */
   readonly cpu?: string;
   /** The site that ran the VM first. Absent unless the hosts are a distance apart. */
   readonly activeSite?: string;
@@ -31,8 +31,8 @@ export interface RunEntry extends NamedRun {
     readonly nth: number;
     /** The test's name in reports, where a number tells it from an earlier test of that name. */
     readonly title?: string;
-    /** Absent in summaries of earlier releases. */
-    readonly steps?: Steps;
+    /** Null: not recorded. */
+    readonly steps: Steps | null;
   };
 }
 
@@ -86,7 +86,7 @@ export interface Change {
 export interface Comparison {
   /** Faultline's commit in the baseline. */
   readonly commit: string;
-  /** The user's. Earlier releases have neither this nor `changes`. */
+  /** The user's. Absent, as are `changes`, if the baseline is `missing`. */
   readonly project?: Revision;
   readonly changes?: readonly Change[];
   /** The processors of the baseline's real runs, if it recorded them. */
@@ -110,7 +110,7 @@ export interface Shard {
 export interface Results {
   readonly command: "run" | "sim" | "suite";
   readonly commit: string;
-  /** When the summary was written, in ISO 8601. Earlier releases have neither this nor `project`. */
+  /** When the summary was written, in ISO 8601. It gets this and `project` as it is published. */
   readonly date?: string;
   readonly project?: Revision;
   /** For a campaign, only the seeds that did not pass. */

@@ -103,7 +103,7 @@ export function formatValue({ unit }: Figure, value: number): string {
 }
 
 function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
-  const { scenario = "", setting = "", conditions } = shares[0]?.runs[0] ?? {};
+  const { scenario = "", setting = "", conditions = null } = shares[0]?.runs[0] ?? {};
   const hasTrouble = ({ runs }: Share): boolean => runs.some(({ verdict }) => verdict !== "pass");
   const resolutions = shares.flatMap(({ runs }) => runs.map(({ resolutionMs }) => resolutionMs));
   const resolutionMs = median(known(resolutions)) ?? 0;
@@ -111,7 +111,7 @@ function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
   return {
     scenario,
     setting,
-    ...(conditions && { conditions }),
+    conditions,
     branch: shares[0]?.build.project.branch ?? null,
     regressions: shares.flatMap(({ build, runs }) =>
       runs.flatMap(({ regression: why }) => (why === undefined ? [] : { build, why })).slice(0, 1),

@@ -4,12 +4,6 @@
  */
 import type { Assumption, Sweep } from "./sweep.ts";
 
-/** Releases that stored no assumptions had no flags for these. */
-const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
-  { name: "write size", value: "100 bytes", flag: "--value-bytes", isDefault: true },
-  { name: "flush", value: "the bed's own disk", flag: "--flush", isDefault: true },
-];
-
 /** The defaults that most often change an answer, in that order. */
 const DECISIVE = [
   "--guest",
@@ -25,10 +19,7 @@ const DECISIVE = [
 
 const OF_THE_PAIR = ["--base-latency", "--data-size", "--failure-timeout", "--boot-ms"];
 
-export function assumptionsOf({
-  assumptions = [...FIXED_IN_OLDER_SWEEPS],
-  levels,
-}: Sweep): Assumption[] {
+export function assumptionsOf({ assumptions, levels }: Sweep): Assumption[] {
   // A question about a recovery site alone starts no pair.
   return assumptions.filter(({ flag = "" }) => levels.length > 0 || !OF_THE_PAIR.includes(flag));
 }

@@ -24,7 +24,7 @@ export const recordingSchema = v.pipe(
     /**
      * The time that the file does not cover before each of these samples. Null: an unknown length.
      * `partialMs` of that time are the sample itself, if only some of its devices have a value.
-     * Absent for a `--rate`, and in the sweeps of release 0.8.0, whose samples count as repeating.
+     * Without them, as for a `--rate`, the samples count as repeating.
      */
     gaps: v.optional(
       v.array(
@@ -37,11 +37,17 @@ export const recordingSchema = v.pipe(
     unitless: v.optional(v.string()),
     /** Each sample is a mean that also covers this much time before it. */
     overlapMs: v.optional(amount),
-    /**
-     * The most that is written in a gap, and the most that each flush writes again. Up to release
-     * 0.9.0, a gap could hide anything and no block counted as rewritten.
-     */
-    ranges: v.optional(v.object({ gapBytesPerSecond: amount, logPageBytes: amount })),
+    /** Absent for a `--rate`. */
+    ranges: v.optional(
+      v.object({
+        /** The most that is written in a gap. Null: no bound. */
+        gapBytesPerSecond: v.nullable(amount),
+        /** The most that each flush writes again. */
+        logPageBytes: amount,
+        /** If set, shorter samples count as even, and any longer one may hide a burst. */
+        evenBelowMs: v.optional(amount),
+      }),
+    ),
   }),
   v.check(({ bytesPerSecond, lengthsMs }) => bytesPerSecond.length === lengthsMs.length),
 );

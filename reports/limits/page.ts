@@ -57,7 +57,7 @@ function questionOf({ sweep }: Findings): string {
   return `Can two sites ${describeAsGiven(asked, sweep)} apart ${sweep.objectives.length === 0 ? "have" : "meet"} ${goals}${load}?${request}`;
 }
 
-/** Names the application, the test bed and the date. Older sweeps have no date. */
+/** Names the application, the test bed and the date. */
 function originOf({
   system,
   guest,
@@ -73,8 +73,7 @@ function originOf({
   const inVm = isDatabase === true ? "a model of an ordinary database with one log" : named;
   const application =
     system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
-  const date =
-    startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
+  const date = startedAt === null ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
   if (levels.length === 0) return `An asynchronous copy at a recovery site. Calculated${date}.`;
   if (basis?.load?.isBytesOnly === true) return `A disk on the mirrored pair. Calculated${date}.`;
   return `${stack === undefined ? "Application" : "Protected"}: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;

@@ -39,7 +39,7 @@ function describeRequests(
       : `${short(rate)} ${unit} a second`;
   const isSized =
     bytes !== undefined ||
-    assumptions?.some(({ flag, isDefault }) => flag === "--value-bytes" && !isDefault) === true;
+    assumptions.some(({ flag, isDefault }) => flag === "--value-bytes" && !isDefault);
   return (
     pace +
     (request === undefined ? "" : ` (${request})`) +

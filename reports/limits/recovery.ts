@@ -128,7 +128,7 @@ export function describeLagMethod({ recovery, sweep }: Findings): string {
   if (source !== undefined && gaps === undefined && recovery.decision.answer === "yes")
     return "This stored sweep does not say what its recording left out, so its yes may be wrong. Ask again with --load.";
   const rewrites =
-    ranges !== undefined && recovery.decision.answer === "no"
+    (ranges?.logPageBytes ?? 0) > 0 && recovery.decision.answer === "no"
       ? " The no also holds if a log rewrites a page at each flush."
       : "";
   const pace = source === undefined ? "has no bursts" : "is even within a sample";

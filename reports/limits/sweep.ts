@@ -6,6 +6,7 @@
 
 import * as v from "valibot";
 import { isSimulated } from "../../harness/record/beds.ts";
+import { SWEEP_SCHEMA } from "../../harness/record/schemas.ts";
 import { type interruptionSchema, linkHistorySchema } from "./link-schema.ts";
 import { loadSchema, recordingSchema } from "./load.ts";
 
@@ -76,9 +77,9 @@ const basisSchema = v.object({
   flushMs: v.pipe(samples, v.minLength(1)),
   /** Set if the flush time is unknown. It then lies between `flushMs` and this. */
   slowFlushMs: v.optional(amount),
-  /** A no must then also hold for this flush time. Absent up to release 0.9.0. */
+  /** A no must then also hold for this flush time. */
   fastFlushMs: v.optional(amount),
-  /** A no must hold without `processingMs`. Absent up to release 0.9.0. */
+  /** A no must hold without `processingMs`. */
   isSoftwareAssumed: v.optional(v.boolean()),
   /** The application ran in an emulated VM, so only its round trips count, and none of its times. */
   isEmulated: v.optional(v.boolean()),
@@ -91,7 +92,7 @@ const basisSchema = v.object({
   /** The known parts of the pair's downtime, and the heartbeat interval by which it varies. */
   failover: v.optional(v.object({ timeoutMs: amount, bootMs: amount, heartbeatMs: amount })),
   timeLimitMs: v.optional(amount),
-  /** Absent in the sweeps of release 0.7.0 and earlier. */
+  /** Absent: the sweep does not describe its load. */
   load: v.optional(loadSchema),
 });
 
@@ -219,10 +220,11 @@ const seriesSchema = v.object({
 });
 
 export const sweepSchema = v.object({
-  schema: v.literal(1),
+  schema: v.literal(SWEEP_SCHEMA),
   commit: v.string(),
   environment: v.record(v.string(), v.unknown()),
-  startedAt: v.optional(v.string()),
+  /** Null: not recorded. */
+  startedAt: v.nullable(v.string()),
   /**
    * What the pair's VM runs. A native guest, an ordinary program such as PostgreSQL, has no Level 3
    * and no recovery site.
@@ -252,8 +254,8 @@ export const sweepSchema = v.object({
   levels: v.array(level),
   /** The planned round trips. A search adds others, and an interruption leaves some out. */
   rttsMs: samples,
-  /** How the distance was given. Absent in older sweeps. */
-  given: v.optional(v.picklist(["distance", "rtt", "link"])),
+  /** How the distance was given. Null: not recorded. */
+  given: v.nullable(v.picklist(["distance", "rtt", "link"])),
   /** What a request is: the text of `--request`, or the workload. */
   request: v.optional(v.string()),
   /** The requests go to an address that need not belong to the cluster. */
@@ -267,9 +269,9 @@ export const sweepSchema = v.object({
   isCutShort: v.optional(v.boolean()),
   /** `--time-limit` left out points. */
   isOutOfTime: v.optional(v.boolean()),
-  /** Absent in the sweeps of earlier releases, which have only what their bed measured. */
+  /** Absent: the sweep has only what its bed measured. */
   basis: v.optional(basisSchema),
-  assumptions: v.optional(v.array(assumptionSchema)),
+  assumptions: v.array(assumptionSchema),
   /** The flush times of site a and site b, if `--flush` gave them. */
   flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
   dataBytes: v.optional(amount),

@@ -114,7 +114,6 @@ const audit = v.object({
   of: v.optional(v.string()),
   leftHost: v.nullish(v.string()),
   rightHost: v.nullish(v.string()),
-  // Version 0.1.0 recorded counts only.
   maps: v.fallback(v.array(volumeMap), []),
 });
 

@@ -128,7 +128,7 @@ export const FIGURES: readonly Figure[] = [
     of: (run) => run.failedRequests,
   },
   { label: "lag of the recovery site", short: "lag", unit: "ms", of: (run) => run.lagMs },
-  { label: "false failovers", short: "false", of: (_figures, run) => run.falseFailovers ?? null },
+  { label: "false failovers", short: "false", of: (_figures, run) => run.falseFailovers },
 ];
 
 const CELLS_NAMED_MAX = 6;

@@ -3,7 +3,6 @@
  * report format, summary and comparison calls `figuresOf`, so they all agree. A `Recovery` is what
  * one fault cost the clients of one site and VM. A gate is a limit on a figure.
  */
-import { codeOf } from "../../harness/check/codes.ts";
 import { lossOf, lostWritesOf } from "../../harness/check/durability/loss.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {
@@ -93,7 +92,7 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     faultWriteP99Ms: largest(recovery.map(faultWriteP99Of)),
     failedRequests: largest(recovery.map(failuresDuring)),
     lagMs: run.dr?.lagMs.max ?? null,
-    redundancyLosses: largest(recovery.map((entry) => entry.redundancyLosses ?? null)),
+    redundancyLosses: largest(recovery.map((entry) => entry.redundancyLosses)),
     lostWrites: lostWritesOf(run),
     silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
     problems,
@@ -174,7 +173,7 @@ export function hasCaveat({ caveats }: RunFigures, wanted: Caveat["kind"]): bool
 }
 
 export function isExpectedViolation(check: CheckResult): boolean {
-  return codeOf(check) === "violated-as-expected";
+  return check.code === "violated-as-expected";
 }
 
 function caveatsOf(run: VerdictDocument): readonly Caveat[] {

@@ -55,7 +55,7 @@ export function aftermathFacts(incident: Incident): readonly Fact[] {
     return [...facts, { label, value: "none", detail: "the VM is unprotected" }];
   if (redundantMs === 0) return [...facts, { label, value: "not lost" }];
   if (redundantMs !== null) {
-    const { redundancyLosses: losses = 1 } = incident;
+    const losses = incident.redundancyLosses ?? 1;
     const time = bound + formatMs(redundantMs);
     const value = losses > 1 ? `lost ${whole(losses)} times, for ${time} in all` : `after ${time}`;
     return [...facts, { label, value }];

@@ -100,7 +100,7 @@ function otherStalls({ otherGaps }: Recovery): string {
 }
 
 function latencies({ writeLatencyMs }: Recovery, isCold: boolean): readonly Fact[] {
-  if (writeLatencyMs === undefined) return [];
+  if (writeLatencyMs === null) return [];
   return (["before", "during", "after"] as const).flatMap((period) => {
     const { n, p50, p99, failed } = writeLatencyMs[period];
     if (n + failed === 0) return [];
@@ -152,10 +152,10 @@ function downtime(entry: Recovery): Fact {
 }
 
 /** A service is up if it runs and passes any health check. */
-function readiness({ redundantMs, redundancyLosses = 1 }: Recovery): Fact {
+function readiness({ redundantMs, redundancyLosses }: Recovery): Fact {
   const label = "services";
   if (redundantMs === null) return { label, value: "not all up again in this run" };
-  if (redundancyLosses > 1)
+  if (redundancyLosses !== null && redundancyLosses > 1)
     return {
       label,
       value: `down ${whole(redundancyLosses)} times, for ${formatMs(redundantMs)} in all`,
@@ -173,9 +173,9 @@ function redundancy(entry: Recovery): Fact {
   };
 }
 
-function lossText({ redundantMs, redundancyLosses = 1 }: Recovery): string {
+function lossText({ redundantMs, redundancyLosses }: Recovery): string {
   if (redundantMs === null) return "not restored in this run";
-  if (redundancyLosses > 1)
+  if (redundancyLosses !== null && redundancyLosses > 1)
     return `lost ${whole(redundancyLosses)} times, for ${formatMs(redundantMs)} in all`;
   return redundantMs === 0 ? "never lost" : `restored after ${formatMs(redundantMs)}`;
 }

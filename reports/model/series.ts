@@ -9,7 +9,7 @@ import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 
 export interface SeriesId extends Pick<VerdictDocument, "scenario" | "conditions"> {
-  /** Such as `bed sim, level 2`. Earlier releases recorded only this, without `conditions`. */
+  /** Such as `bed sim, level 2`. */
   readonly setting: string;
 }
 
@@ -30,20 +30,20 @@ export function seriesOf(run: VerdictDocument): SeriesId {
   const { scenario, bed, system, conditions } = run;
   const level = protectionLevelOf(run);
   const subject = level === null ? (system?.name ?? "") : `level ${level}`;
-  // Earlier releases recorded the runs of a compose file as `local`.
+  // A system without levels is one series on this machine, in whichever of these beds it ran.
   const isUsualBed = level === null && (bed === "local" || usesServices(bed));
   const setting = isUsualBed ? subject : `bed ${bed}, ${subject}`;
-  return { scenario, setting, ...(conditions && { conditions }) };
+  return { scenario, setting, conditions };
 }
 
 export function seriesKey({ scenario, setting, conditions }: SeriesId): string {
-  return canonicalJson([scenario, setting, conditions ?? null]);
+  return canonicalJson([scenario, setting, conditions]);
 }
 
 /** Such as `failureTimeout 300 → 450`. Conditions that were not recorded cannot differ. */
 export function differencesBetween(before: SeriesId, after: SeriesId): readonly string[] {
   if (before.setting !== after.setting) return [`${before.setting} → ${after.setting}`];
-  if (before.conditions === undefined || after.conditions === undefined) return [];
+  if (before.conditions === null || after.conditions === null) return [];
   return differingIn([withStepsOf(after, before), withStepsOf(before, after)]).map(
     (name) => `${name} ${conditionOf(before, name)} → ${conditionOf(after, name)}`,
   );
@@ -52,7 +52,7 @@ export function differencesBetween(before: SeriesId, after: SeriesId): readonly 
 /** A series that was stored without its steps is taken to have those of `other`. */
 export function withStepsOf(other: SeriesId, series: SeriesId): SeriesId {
   const steps = other.conditions?.["steps"];
-  if (steps === undefined || series.conditions === undefined) return series;
+  if (steps === undefined || series.conditions === null) return series;
   return { ...series, conditions: { steps, ...series.conditions } };
 }
 
@@ -62,7 +62,7 @@ export function labelAmong(series: SeriesId, all: readonly SeriesId[]): string {
   const alike = all.filter(
     (other) => other.scenario === scenario && other.setting === setting && other.conditions,
   );
-  if (conditions === undefined) return `${setting}, conditions not recorded`;
+  if (conditions === null) return `${setting}, conditions not recorded`;
   return [
     setting,
     ...differingIn(alike).map((name) => `${name} ${conditionOf(series, name)}`),
@@ -70,7 +70,7 @@ export function labelAmong(series: SeriesId, all: readonly SeriesId[]): string {
 }
 
 function differingIn(all: readonly SeriesId[]): readonly string[] {
-  const names = new Set(all.flatMap(({ conditions = {} }) => Object.keys(conditions)));
+  const names = new Set(all.flatMap(({ conditions }) => Object.keys(conditions ?? {})));
   return [...names]
     .filter((name) => new Set(all.map((one) => conditionOf(one, name))).size > 1)
     .sort();

@@ -4,7 +4,6 @@
  * exercised" (`isIdle`) if no request depended on that service. Every report format draws the table
  * from `serviceTableOf`.
  */
-import { codeOf } from "../../harness/check/codes.ts";
 import { isAboutRecovery } from "../../harness/check/concerns.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import {
@@ -143,7 +142,7 @@ function bySeverity(left: VerdictDocument, right: VerdictDocument): number {
 
 function damageOf(run: VerdictDocument): string {
   const { acknowledged } = run.lost;
-  const isStalled = run.checks.some((check) => codeOf(check) === "writes-stalled");
+  const isStalled = run.checks.some((check) => check.code === "writes-stalled");
   const fate = isStalled ? "missing, and new ones no longer appear" : "lost";
   const parts = [
     ...(acknowledged > 0 ? [`${counted(acknowledged, "acknowledged write")} ${fate}`] : []),
@@ -164,7 +163,7 @@ function recoveredOf({ checks, system }: VerdictDocument): string {
   const own = checks.filter(isAboutRecovery);
   const failed = own.filter(({ verdict }) => verdict === "fail");
   if (failed.length > 0)
-    return failed.every((check) => codeOf(check) === "recovered-late") ? "late" : "no";
+    return failed.every((check) => check.code === "recovered-late") ? "late" : "no";
   const isKnown = own.some(({ name }) => name === "convergence");
   if (!isKnown || own.some(({ verdict }) => verdict === "unknown")) return "unknown";
   return system?.withoutPolicy === undefined ? "yes" : "once started";

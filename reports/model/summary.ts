@@ -330,7 +330,8 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
 
 /** The write latency before the first fault, unless the figures of a fault include it. */
 function writeLatency({ calmWriteMs, recovery, isCold }: VerdictDocument): readonly Fact[] {
-  if (calmWriteMs === undefined || recovery.some((entry) => "writeLatencyMs" in entry)) return [];
+  if (calmWriteMs === undefined || recovery.some((entry) => entry.writeLatencyMs !== null))
+    return [];
   const { n, p50, p95 } = calmWriteMs;
   const value =
     p50 === null || p95 === null ? "unknown" : `p50 ${formatMs(p50)}, p95 ${formatMs(p95)}`;

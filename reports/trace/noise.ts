@@ -11,7 +11,7 @@ export const NOISE: ReadonlySet<string> = new Set([
   "guest-files",
   "guest-log",
   "guest-log-around",
-  "guest-data",
+  "guest-warning",
   "guest-disk-wait",
   "guest-load",
   "guest-progress",
@@ -27,6 +27,5 @@ export const NOISE: ReadonlySet<string> = new Set([
   "written-back",
   "write-receiver",
   "files-damaged",
-  "files-lost",
   "checkpoints",
 ]);

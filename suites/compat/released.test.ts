@@ -6,7 +6,6 @@
  */
 import { join } from "node:path";
 import t from "tap";
-import { readVerdict } from "../../harness/record/verdict-file.ts";
 import { openQuorumStore } from "../../node/io/quorum/quorum-store.ts";
 import { openFileDevice } from "../../node/io/shared/disk/file-device.ts";
 import { openHostDisk } from "../../node/io/shared/disk/host-disk.ts";
@@ -20,9 +19,7 @@ const files = unpacked("0.1.0");
 
 await t.test("the record re-checks to the same verdict and figures", async (t) => {
   const folder = t.testdir(files);
-  const { verdict, recovery, operations, lost, divergence } = readVerdict(
-    join(folder, "verdict.json"),
-  );
+  const { verdict, recovery, operations, lost, divergence } = JSON.parse(String(files["verdict.json"]));
   const { out } = await commandHere(folder, "check", ".", "--json");
   const again = JSON.parse(out) as { stored: { differences: string[] } };
   t.hasStrict(again, { verdict, recovery, operations, lost, divergence });

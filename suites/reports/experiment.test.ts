@@ -135,7 +135,9 @@ await t.test("the CSV has a row for each run and a number for each setting", asy
 });
 
 await t.test("a suite's CSV has the figures of its clusters", async (t) => {
-  const runs = [{ ...entry(321), test: { file: "mine.test.mjs", name: "fails over", nth: 1 } }];
+  const runs = [
+    { ...entry(321), test: { file: "mine.test.mjs", name: "fails over", nth: 1, steps: null } },
+  ];
   const tests = [{ group: "mine.test.mjs", name: "fails over", status: "pass", why: [] }] as const;
   const csv = renderCsv(summarizeResults({ command: "suite", commit: "abc", runs, tests }));
   t.match(

@@ -6,7 +6,7 @@ import t, { type Test } from "tap";
 import { encodeHistory } from "../../chaos/uses/ci/history-file.ts";
 import { encodeSummary } from "../../chaos/uses/ci/summary-file.ts";
 import { revisionOf } from "../../harness/record/project.ts";
-import { readDocument } from "../../harness/record/reader.ts";
+import { readObject } from "../../harness/record/reader.ts";
 import { forkRandom } from "../../harness/workload/random/forked-random.ts";
 import { stepsIn } from "../../reports/history/steps.ts";
 import { commandHere } from "../chaos/cli/here.ts";
@@ -114,7 +114,7 @@ await t.test("a run records the commit and branch of the user's project", async 
   const run = "run level2/kill-active --bed sim --seed 1 --workload short --reporter history";
   await commandHere(cwd, ...run.split(" "));
   for (const file of ["runs/latest/environment.json", "summary.json", "history.json"])
-    t.same(readDocument(join(cwd, ".faultline", file))["project"], { commit, branch: "topic" });
+    t.same(readObject(join(cwd, ".faultline", file))["project"], { commit, branch: "topic" });
   git("checkout -q --detach");
   writeFileSync(join(cwd, "app.txt"), "22");
   const env = { GITHUB_HEAD_REF: "", GITHUB_REF_NAME: "release" };

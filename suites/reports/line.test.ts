@@ -17,7 +17,9 @@ const ESCAPE = "\u001b[";
 const COLOURS = new RegExp(`${String.fromCharCode(27)}\\[\\d+m`, "g");
 
 const PASS: VerdictDocument = {
-  schema: 1,
+  schema: 2,
+  conditions: null,
+  falseFailovers: null,
   verdict: "pass",
   scenario: "level2/kill-active",
   seed: 7,
@@ -46,6 +48,8 @@ const PASS: VerdictDocument = {
       resolutionMs: 3.2,
       stages: { detectMs: 100, arbitrateMs: 10, startMs: 120, serveMs: null },
       redundantMs: null,
+      redundancyLosses: null,
+      writeLatencyMs: null,
       otherGaps: [],
     },
   ],

@@ -6,6 +6,7 @@ import {
   readDocument,
   readEvents,
   readHistory,
+  readVerdictFields,
 } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -62,7 +63,7 @@ function recordIn(given: string, isAsked: boolean, { cwd }: Shell): Recorded {
   const events = read(RUN_FILES.events, readEvents);
   const history = isAsked ? read(RUN_FILES.history, readHistory) : null;
   const plan = read(RUN_FILES.plan, readDocument);
-  const verdict = read(RUN_FILES.verdict, readDocument);
+  const verdict = read(RUN_FILES.verdict, readVerdictFields);
   const gaps = [
     describeGap(RUN_FILES.events, events),
     isAsked ? describeGap(RUN_FILES.history, history) : null,

@@ -2,7 +2,6 @@
  * A failure's reason is the list of its failed checks, without times or figures. `replay` and
  * `shrink` compare reasons to decide whether two runs failed in the same way.
  */
-import { codeOf, ruleOf } from "../../../harness/check/codes.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 
 /** The sorted names of the failed checks. The check `invariants` also names the violated rule. */
@@ -16,6 +15,6 @@ export function isSameReason(left: readonly string[], right: readonly string[]):
 }
 
 function wordOf(check: CheckResult): string {
-  const rule = codeOf(check) === "process-aborted" ? "a process aborted" : ruleOf(check);
+  const rule = check.code === "process-aborted" ? "a process aborted" : check.rule;
   return rule === undefined ? check.name : `${check.name}: ${rule}`;
 }

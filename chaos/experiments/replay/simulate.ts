@@ -4,11 +4,12 @@
  * the simulated cluster.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { encodeEvent } from "../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
+import { currentBytes } from "../../../harness/record/upgrade/bytes.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { startSystem } from "../../../harness/systems/registry.ts";
@@ -95,9 +96,9 @@ function takeSnapshot(rig: Rig): Snapshot {
 export function matchesRecord(folder: string | null, events: readonly RunEvent[]): boolean | null {
   const path = join(folder ?? "", RUN_FILES.events);
   if (folder === null || !existsSync(path)) return null;
-  const text = events.map((event) => `${encodeEvent(event)}\n`).join("");
+  const text = events.map((event, index) => `${encodeEvent(event, index)}\n`).join("");
   const again = Buffer.from(text);
-  const stored = readFileSync(path);
+  const stored = currentBytes(folder, RUN_FILES.events);
   // The stored events are shorter if that run was cut off.
   const length = Math.min(stored.length, again.length);
   return stored.subarray(0, length).equals(again.subarray(0, length));

@@ -8,7 +8,7 @@ import { dirname, join, resolve } from "node:path";
 import * as v from "valibot";
 import { guestOf, loadGuest, requireGuestLoaded } from "../../../harness/guests/registry.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
-import { readDocument } from "../../../harness/record/reader.ts";
+import { readVerdictFields } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { checkSchema } from "../../../harness/record/verdict-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -84,7 +84,7 @@ export async function loadStoredFiles(
 function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {
   const path = join(folder, RUN_FILES.verdict);
   if (!existsSync(path)) return { folder, verdict: null };
-  const document = readDocument(path);
+  const document = readVerdictFields(path);
   const { verdict, commit, checks } = document;
   const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
   const reason = reasonOf(list.filter((check) => v.is(checkSchema, check)));

@@ -65,7 +65,7 @@ export interface Evidence extends Recorded {
   /** At the end of the fault phase. Null: the run did not get there. */
   readonly audit: AuditFigures | null;
   /**
-   * The audit after healing and read-back. Null for unfinished runs and older records. An external
+   * The audit after healing and read-back. Null if the record has none. An external
    * server has both audits at that point, and its second is the check `catch-up`.
    */
   readonly auditAtEnd: AuditFigures | null;

@@ -45,7 +45,16 @@ import { checkSystem } from "./system.ts";
 /** The part of a verdict that comes from the record. */
 export type Judged = Omit<
   VerdictDocument,
-  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay" | "broken"
+  | "schema"
+  | "scenario"
+  | "seed"
+  | "bed"
+  | "level"
+  | "proxy"
+  | "commit"
+  | "replay"
+  | "broken"
+  | "conditions"
 >;
 
 export interface Facts extends Evidence, RunFacts {
@@ -67,6 +76,7 @@ export interface Facts extends Evidence, RunFacts {
 export const NOTHING_JUDGED: Omit<Judged, "verdict"> = {
   checks: [],
   recovery: [],
+  falseFailovers: null,
   operations: { ok: 0, fail: 0, info: 0 },
   lost: { acknowledged: 0, oldestMs: null },
   divergence: { knownBlocks: 0, silentBlocks: 0, way: "none" },
@@ -126,6 +136,8 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
     figures: {
       ...(own?.figures(lost) ?? { lost }),
       recovery,
+      // It is counted once for all VMs.
+      falseFailovers: null,
       availability: timed?.availability ?? null,
       operations: countOperations(all),
       divergence: divergenceOf(evidence),

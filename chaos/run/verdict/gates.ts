@@ -110,9 +110,8 @@ export function evaluateGates(figures: GatedFigures, gates: Gates): readonly Gat
 export function checkOwnCalls({
   ownCalls,
 }: Pick<GatedFigures, "ownCalls">): readonly CheckResult[] {
-  // Earlier releases did not name the fault.
-  const fault = ownCalls?.stoppedBefore ?? (ownCalls?.longestGapMs === null ? "the fault" : null);
-  if (fault === null) return [];
+  const fault = ownCalls?.stoppedBefore;
+  if (fault === undefined) return [];
   const why = `your client made no call in measure() from ${fault} on, so its wait was not measured`;
   return [{ name: "own-calls", verdict: "unknown", why }];
 }
@@ -264,7 +263,7 @@ function redundancyBounds({ redundantMs }: Recovery): Bounds {
 }
 
 function latencyBounds({ writeLatencyMs }: Recovery): Bounds {
-  if (writeLatencyMs === undefined) return UNMEASURED;
+  if (writeLatencyMs === null) return UNMEASURED;
   const { n, p99, unanswered } = writeLatencyMs.during;
   if (p99 === null) return UNMEASURED;
   // Above 1 %, the p99 is the wait of an unanswered write and so only a lower bound.

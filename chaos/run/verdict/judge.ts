@@ -41,7 +41,7 @@ export function judge(evidence: Evidence, checkers: OwnCheckers): Judged {
 function falseFailoversIn(evidence: Evidence): Pick<Judged, "falseFailovers"> {
   const { setup, lines, events, watchedTo: to } = evidence;
   const from = lines.find((line) => line.type === "phase")?.at;
-  if (from === undefined || to === null) return {};
+  if (from === undefined || to === null) return { falseFailovers: null };
   const { vms } = setup.topology;
   const failoverUs = 1_000 * setup.failoverMs;
   return { falseFailovers: countFalseFailovers(events, { from, to, failoverUs, vms }) };

@@ -45,7 +45,7 @@ function quoteOf(
   const log = eventsNamed(events, "guest-log").findLast((event) => event.host === host);
   if (phase === "serving" && log?.error !== undefined)
     return `, and logged ${counted(log.count ?? 1, "time")}: ${log.error}`;
-  // Records of earlier releases have only this event.
+  // It stands in for a missing digest of the log.
   const progress = eventsNamed(events, "guest-progress").findLast(
     ({ source, at }) => guestHostOf(source) === host && at >= since && at <= to,
   );

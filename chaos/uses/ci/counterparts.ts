@@ -100,12 +100,12 @@ const SUBJECT = ["system", "guest", "accelerator"];
 export function isSameSubject(old: RunEntry, now: RunEntry): boolean {
   const subjectOf = ({ verdict }: RunEntry): SeriesId => {
     const { scenario, bed, system, conditions } = verdict;
-    // Earlier releases recorded no conditions, and a stack is named after its folder.
+    // Without conditions, the system's name tells. A stack is named after its folder, though.
     const hasConditions = old.verdict.conditions && now.verdict.conditions;
     const isNamed = !hasConditions && !usesServices(bed) && protectionLevelOf(verdict) === null;
     const setting = isNamed ? `bed ${bed}, ${system?.name}` : `bed ${bed}`;
     const own = Object.entries(conditions ?? {}).filter(([name]) => SUBJECT.includes(name));
-    return { scenario, setting, ...(conditions && { conditions: Object.fromEntries(own) }) };
+    return { scenario, setting, conditions: conditions && Object.fromEntries(own) };
   };
   return differencesBetween(subjectOf(old), subjectOf(now)).length === 0;
 }

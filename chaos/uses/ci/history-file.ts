@@ -1,12 +1,11 @@
 /**
  * Writes the small summary of `--reporter history`, and reads a build from it or from a whole
- * `summary.json` of any release.
+ * `summary.json`.
  */
 
 import * as v from "valibot";
 import { canonicalJson } from "../../../harness/record/json.ts";
-import { startedAtOf } from "../../../harness/record/run-folder.ts";
-import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { currentSummary } from "../../../harness/record/upgrade/summary.ts";
 import { verdictSchema } from "../../../harness/record/verdict-file.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { type Build, pointOf } from "../../../reports/history/builds.ts";
@@ -33,7 +32,6 @@ export const projectSchema = v.nullish(
 );
 
 const head = {
-  schema: v.literal(RECORD_SCHEMA),
   date: v.optional(dateSchema),
   project: projectSchema,
   shard: v.nullish(v.object({}), null),
@@ -43,7 +41,7 @@ const pointSchema = v.object({
   id: v.string(),
   scenario: v.string(),
   setting: v.string(),
-  conditions: v.exactOptional(v.record(v.string(), v.string())),
+  conditions: v.nullable(v.record(v.string(), v.string())),
   regression: v.exactOptional(v.string()),
   verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
   downtimeMs: figure,
@@ -77,11 +75,17 @@ export function encodeHistory(summary: RunSummary): string {
   return `${canonicalJson({ ...content, checksum: hashOf(content) })}\n`;
 }
 
-/** @returns the build, null if it recorded no run, or what is wrong with the document */
-export function buildIn(document: Readonly<Record<string, unknown>>): StoredBuild | string | null {
+/**
+ * @returns the build, null if it recorded no run, or what is wrong with the document
+ * @throws HarnessError BAD_RECORD if a newer release wrote it
+ */
+export function buildIn(
+  document: Readonly<Record<string, unknown>>,
+  file: string,
+): StoredBuild | string | null {
   const { checksum, ...content } = document;
   const schema = "points" in content ? smallSchema : wholeSchema;
-  const parsed = v.safeParse(schema, content, { abortEarly: true });
+  const parsed = v.safeParse(schema, currentSummary(content, file), { abortEarly: true });
   if (!parsed.success) return `"${v.getDotPath(parsed.issues[0])}" is missing or invalid`;
   if (checksum !== hashOf(content)) return "its checksum does not match";
   const { output } = parsed;
@@ -90,8 +94,7 @@ export function buildIn(document: Readonly<Record<string, unknown>>): StoredBuil
       ? output.points
       : output.runs.map((run) => pointOf(run, output.baseline?.regressions));
   if (runs.length === 0) return null;
-  // Earlier releases stored the time only in the names of the run folders.
-  const date = output.date ?? runs.flatMap(({ id }) => startedAtOf(id) ?? []).sort()[0];
+  const { date } = output;
   if (date === undefined) return '"date" is missing';
   return { date, project: output.project, runs, isShard: output.shard !== null };
 }

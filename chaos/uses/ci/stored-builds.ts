@@ -51,7 +51,7 @@ export function readSummaries(path: string): Summaries {
       const marks = ["checksum", "command", "shard"].filter((field) => field in fields);
       if (!isMeant && marks.length < 2) continue;
       folders.add(dirname(file));
-      const build = buildIn(fields);
+      const build = buildIn(fields, file);
       if (typeof build === "string") damaged.set(file, `${file} is damaged: ${build}`);
       else if (build !== null) builds.push(build);
     } catch (error: unknown) {

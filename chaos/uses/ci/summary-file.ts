@@ -5,9 +5,12 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "valibot";
 import { canonicalJson } from "../../../harness/record/json.ts";
-import { readDocument } from "../../../harness/record/reader.ts";
+import { type Fields, isFields } from "../../../harness/record/parse.ts";
+import { readDocument, readVerdictFields } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
-import { RECORD_SCHEMA, type VerdictDocument } from "../../../harness/record/types.ts";
+import { SUMMARY_SCHEMA } from "../../../harness/record/schemas.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { currentSummary } from "../../../harness/record/upgrade/summary.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -40,7 +43,7 @@ const verdictSchema = v.object({
 });
 /** The fields that a comparison reads. A merge verifies the checksum and reads all fields. */
 const summarySchema = v.object({
-  schema: v.literal(RECORD_SCHEMA),
+  schema: v.literal(SUMMARY_SCHEMA),
   command: v.picklist(["run", "sim", "suite"]),
   commit: v.string(),
   runs: v.array(v.object({ verdict: verdictSchema })),
@@ -62,13 +65,23 @@ export function encodeSummary(summary: RunSummary): string {
 /** @throws UsageError if the file cannot be read or is not a summary */
 export function readSummary(path: string): { summary: RunSummary; isIntact: boolean } {
   const content = readJson(path);
-  const [issue] = v.safeParse(summarySchema, content, { abortEarly: true }).issues ?? [];
+  const { checksum, ...stored } = isFields(content) ? content : {};
+  const summary: unknown = "schema" in stored ? upgraded(stored, path) : stored;
+  const [issue] = v.safeParse(summarySchema, summary, { abortEarly: true }).issues ?? [];
   if (issue !== undefined) {
     const field = v.getDotPath(issue) ?? "schema";
     throw badSummary(path, `is not a run summary: "${field}" is missing or invalid`);
   }
-  const { checksum, ...summary } = content as RunSummary & { checksum?: unknown };
-  return { summary, isIntact: checksum === hashOf(summary) };
+  return { summary: summary as RunSummary, isIntact: checksum === hashOf(stored) };
+}
+
+function upgraded(stored: Fields, path: string): Fields {
+  try {
+    return currentSummary(stored, path);
+  } catch (error: unknown) {
+    if (error instanceof HarnessError) throw new UsageError(plainText(error.message), error.hint);
+    throw error;
+  }
 }
 
 /** @throws UsageError also for a damaged summary, which could hide a regression */
@@ -127,7 +140,7 @@ export function processorOf(record: string): Pick<RunEntry, "cpu"> {
 /** Reads a run that this program just recorded. Null if the run ended without a verdict. */
 export function storedEntry(record: string): RunEntry | null {
   try {
-    const stored: unknown = readDocument(join(record, RUN_FILES.verdict));
+    const stored: unknown = readVerdictFields(join(record, RUN_FILES.verdict));
     const verdict = stored as VerdictDocument;
     const { tookMs = 0 } = readDocument(join(record, RUN_FILES.environment));
     return {

@@ -27,8 +27,7 @@ export function keepLogs(rig: Pick<Rig, "events" | "compactEvents">, runDir: str
   const write = (): void => {
     const fresh = eventsAfter(rig.events(), lastWritten);
     if (fresh.length === 0) return;
-    if (append(path, fresh.map((event) => `${encodeEvent(event)}\n`).join("")))
-      lastWritten = fresh.at(-1);
+    if (append(path, fresh)) lastWritten = fresh.at(-1);
   };
   const compact = (): void => {
     // New events stay for a round, however many they are, so that the status reads each of them.
@@ -62,12 +61,14 @@ export function rotateLogs(runDir: string): void {
   });
 }
 
-/** Appends all of the text or none. */
-function append(path: string, text: string): boolean {
+/** Appends all of the events or none. A rotation empties the file, which then begins anew. */
+function append(path: string, events: readonly RunEvent[]): boolean {
   let size = 0;
   const isDone = attempt(() => {
     size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    appendFileSync(path, text);
+    const firstIndex = size === 0 ? 0 : 1;
+    const lines = events.map((event, index) => encodeEvent(event, firstIndex + index));
+    appendFileSync(path, `${lines.join("\n")}\n`);
   });
   if (!isDone) attempt(() => truncateSync(path, size));
   return isDone;

@@ -6,6 +6,9 @@
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
+import { isFields } from "../../../harness/record/parse.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { currentSweep } from "../../../harness/record/upgrade/sweep.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB } from "../../../harness/support/input/text-file.ts";
@@ -39,33 +42,19 @@ export function saveSweep(folder: string, sweep: Sweep): void {
 export function loadSweep(path: string): Sweep {
   try {
     const file = statSync(path).isDirectory() ? join(path, SWEEP_FILES.samples) : path;
-    const parsed = v.safeParse(sweepSchema, JSON.parse(readDataFile(file, 256 * MIB)));
-    if (parsed.success) return upgraded(parsed.output);
+    const stored: unknown = JSON.parse(readDataFile(file, 256 * MIB));
+    const isVersioned = isFields(stored) && "schema" in stored;
+    const parsed = v.safeParse(sweepSchema, isVersioned ? currentSweep(stored, file) : stored);
+    if (parsed.success) return parsed.output;
     throw new Error(`${v.getDotPath(parsed.issues[0]) ?? "its content"} is missing or invalid`);
   } catch (error: unknown) {
+    if (error instanceof HarnessError && error.code === "BAD_RECORD")
+      throw new UsageError(error.message, error.hint);
     throw new UsageError(
       `${path} is not a stored sweep: ${error instanceof Error ? error.message : String(error)}`,
       "Example: faultline limits --from .faultline/limits/latest",
     );
   }
-}
-
-/**
- * Fills in `guest`, `isUnchecked` and a stall for sweeps from earlier releases, which had them only
- * as text.
- */
-function upgraded(sweep: Sweep): Sweep {
-  for (const point of sweep.measurements)
-    if (point.incomplete === "the pair lost its redundancy while round trips were counted")
-      point.overload = ["a host stalled"];
-  if (sweep.assumptions !== undefined) return sweep;
-  const name = sweep.conditions
-    .find((flag) => flag.startsWith("--guest "))
-    ?.slice("--guest ".length);
-  if (name !== undefined) sweep.guest ??= { name, isNative: false };
-  for (const point of sweep.measurements)
-    if (point.incomplete?.includes("could not be checked") === true) point.isUnchecked = true;
-  return sweep;
 }
 
 /** What `--json` prints and `limits.json` holds. */
@@ -83,6 +72,7 @@ export function documentOf(findings: Findings, folder: string): object {
   const { curves, recovery } = findings;
   return {
     ...settings,
+    schema: RECORD_SCHEMA,
     assumptions: assumptionsOf(findings.sweep),
     answer: answerOf(findings),
     reasons: reasonsOf(findings),

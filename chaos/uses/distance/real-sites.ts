@@ -85,7 +85,7 @@ export function describeSites(settings: Settings, survey: Survey, typed: SweepFl
       given: "link",
       canDr: false,
       flushes,
-      assumptions: description.assumptions?.filter(isAssumed),
+      assumptions: description.assumptions.filter(isAssumed),
       cautions: facts.flatMap(({ caution }) => caution ?? []),
       sites: {
         facts: facts.map(({ name, value }) => ({ name, value })),

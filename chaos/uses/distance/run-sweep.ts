@@ -1,5 +1,6 @@
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { SWEEP_SCHEMA } from "../../../harness/record/schemas.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { isOnlyRecovery, ofMirror } from "../../../reports/limits/objective.ts";
 import { askedRtt, isProbeLoad, type Sweep } from "../../../reports/limits/sweep.ts";
@@ -15,7 +16,7 @@ import { TimeLimit } from "./time-limit.ts";
 export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: unknown }> {
   const { sites, levels, method, system, description } = run.settings;
   const sweep: Sweep = {
-    schema: 1,
+    schema: SWEEP_SCHEMA,
     ...run.origin,
     proxy: "not started",
     ...description,

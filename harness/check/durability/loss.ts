@@ -2,7 +2,7 @@
 import type { Loss } from "../../record/loss.ts";
 import type { CheckResult, VerdictDocument } from "../../record/types.ts";
 
-type Counted = Pick<VerdictDocument, "lost" | "checks" | "splitBrain">;
+type Counted = Pick<VerdictDocument, "lost" | "checks">;
 
 /** Adds writes that a resolved split brain or a forced promotion gave up. */
 export function withGivenUp(lost: Loss, writes: number, oldestMs: number): Loss {
@@ -15,16 +15,15 @@ export function withGivenUp(lost: Loss, writes: number, oldestMs: number): Loss 
 }
 
 /** Adds the side that the resolution of a split brain discarded. It is as old as the split. */
-export function withDiscarded(lost: Loss, split: Counted["splitBrain"]): Loss {
+export function withDiscarded(lost: Loss, split: VerdictDocument["splitBrain"]): Loss {
   const side = split?.sides.find(({ host }) => host === split.discarded);
   return withGivenUp(lost, side?.acknowledged ?? 0, split?.durationMs ?? 0);
 }
 
-/** Also for a verdict of an earlier release, which left out the discarded side of a split brain. */
-export function lossOf({ lost, checks, splitBrain }: Counted): Loss {
-  const all = lost.givenUp === undefined ? withDiscarded(lost, splitBrain) : lost;
+/** The count, marked if no check confirmed it. */
+export function lossOf({ lost, checks }: Counted): Loss {
   const isCopySound = (verdictOf("consistent-prefix", checks) ?? "pass") === "pass";
-  return isCopySound && isDecided("durability", checks) ? all : { ...all, isUnchecked: true };
+  return isCopySound && isDecided("durability", checks) ? lost : { ...lost, isUnchecked: true };
 }
 
 /** Null in place of a zero that no check has confirmed. */

@@ -15,8 +15,6 @@ export interface GuestTrouble {
   readonly warnings: readonly string[];
 }
 
-/** How releases without the event `guest-exited` worded the trap of a program that exited. */
-const RELEASED_OWN_EXIT = /^\S+ (ended|did not start) \(exit status/;
 /** The service was not restored if most writes of this last period failed. */
 const LAST_WRITES: Micros = 1_000_000;
 
@@ -65,8 +63,7 @@ function ownExitsIn(events: readonly RunEvent[]): readonly StoredEvent<"vm">[] {
   const late = eventsNamed(events, "guest-not-started").filter(({ cause }) => cause === "timeout");
   const reported = new Set([...eventsNamed(events, "guest-exited"), ...late].map(({ why }) => why));
   return eventsNamed(events, "vm").filter(
-    ({ state, why }) =>
-      state === "trapped" && (reported.has(why) || RELEASED_OWN_EXIT.test(String(why))),
+    ({ state, why, isOwnExit }) => state === "trapped" && (reported.has(why) || isOwnExit === true),
   );
 }
 

@@ -171,17 +171,16 @@ export function describeLostFiles(
   finding?: FilesFinding,
 ): readonly string[] {
   const gone = unsyncedFilesIn(events, writes).flatMap(({ file }) =>
-    file.isGone && !file.isLayer ? { ...file, count: 1, example: file.path } : [],
+    file.isGone && !file.isLayer ? file : [],
   );
-  const losses = [...eventsNamed(events, "files-lost"), ...gone].filter(
+  const losses = gone.filter(
     ({ volume }) => finding?.files.some((file) => file.volume === volume) !== true,
   );
   const warnings = distinct(losses.map(({ volume }) => volume)).map((name) => {
     const own = losses.filter(({ volume }) => volume === name);
-    const { members = [], example = "" } = own[0] ?? {};
-    const total = own.reduce((sum, { count = 0 }) => sum + count, 0);
+    const { members = [], path: example = "" } = own[0] ?? {};
     return escapeControls(
-      `The failover lost or emptied at least ${counted(total, "file")} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
+      `The failover lost or emptied at least ${counted(own.length, "file")} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,
     );
   });
   if (eventsNamed(events, "files-not-listed").length > 0)

@@ -26,7 +26,6 @@ export interface Member extends Restarts {
   readonly status?: number | undefined;
   /** The member that keeps it `left-down`. */
   readonly dependency?: string | undefined;
-  /** Absent in records up to 0.10.0. */
   readonly hasCheck?: boolean | undefined;
   /** The requests go through it. */
   readonly isServing?: boolean | undefined;

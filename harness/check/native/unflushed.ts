@@ -43,8 +43,7 @@ export function unflushedStores(
   const observed = blocksDuring(events, lost);
   const withSqlite = eventsNamed(events, "files-damaged").filter((it) => it.hasSqliteLog === true);
   return eventsNamed(events, "guest-volume").flatMap((event) => {
-    // Records up to 0.11.0 do not say whose volume it is, and have no better evidence.
-    const { name: volume = "", members = [], advice = "", isOfServer = true } = event;
+    const { name: volume = "", members = [], advice = "", isOfServer } = event;
     const isOfSqlite = withSqlite.some((it) => it.volume === volume && it.isLayer !== true);
     if (event.isLayer === true || !(isOfServer || isOfSqlite)) return [];
     const own = new Set(event.blocks);

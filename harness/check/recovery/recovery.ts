@@ -180,7 +180,14 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const downtime = downtimeOf(tallyOf(paced), observed.waits, observed.baselineWait);
   const isOpenLongest = open !== null && downtime?.gap === paced.at(-1);
   const unknown = { interruptionMs: null, measuredMs: null, resolutionMs: null, ...silence };
-  const unmeasured = { ...named, ...unknown, stages: NO_STAGES, ...redundancy, otherGaps: [] };
+  const unmeasured = {
+    ...named,
+    ...unknown,
+    stages: NO_STAGES,
+    ...redundancy,
+    otherGaps: [],
+    writeLatencyMs: null,
+  };
   if (downtime === null || (isOpenLongest && (isDown || observed.gaps.length === 0)))
     return unmeasured;
   const longest = downtime.span;
@@ -206,6 +213,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
     ...observed.sharesOf?.({ from: fault.at, to: longest.to }, lengthOf(longest)),
     stages,
     ...redundancy,
+    writeLatencyMs: null,
     otherGaps: observed.gaps
       .filter((gap) => gap.to <= longest.from || gap.from >= longest.to)
       .filter((gap) => lengthOf(gap) > GAP_FACTOR * observed.baselineLongest)

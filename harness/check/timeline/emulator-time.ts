@@ -41,11 +41,9 @@ function loadIn(
 ): readonly Required<Omit<Stretch, "detail">>[] {
   const reports = eventsNamed(events, "guest-load");
   const servedAt = waits.findLast(({ error }) => error === undefined)?.to ?? 0;
-  return reports.map(({ at, isBusy, busyShare }, index) => {
+  return reports.map(({ at, busyShare = 0, untilUs = at }, index) => {
     const from = Math.max(reports[index - 1]?.at ?? 0, at - REPORT_LIFE_US);
-    if (busyShare !== undefined) return { from, to: at, share: busyShare };
-    // Release 0.10.0 reported only changes. The next one, or a reply, shows that the VM still ran.
-    return { from, to: reports[index + 1]?.at ?? servedAt, share: isBusy === true ? 1 : 0 };
+    return { from, to: untilUs ?? servedAt, share: busyShare };
   });
 }
 

@@ -69,7 +69,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
       ...(files === undefined ? mirror.warnings : [`${files.evidence} ${files.advice}`]),
       ...describeLostFiles(events, promised, files),
       ...describeFlushesOutsideVolumes(events, writes),
-      ...describeDataOutside(events),
+      ...new Set(eventsNamed(events, "guest-warning").flatMap(({ text }) => text ?? [])),
       ...describeVm(events),
       ...(isEmulated ? [EMULATED] : []),
       ...(guest.isCheckpointed === true ? [describeCheckpoints(events)] : []),
@@ -124,12 +124,6 @@ function checkpointFigures(events: SystemRecord["events"]): CheckpointCost {
 function describeCheckpoints(events: SystemRecord["events"]): string {
   if (acceleratorIn(events) === "kvm") return CHECKPOINTED + WITH_KVM;
   return CHECKPOINTED + (isComposeGuest(events) ? "" : CLOCK_STOPS);
-}
-
-function describeDataOutside(events: SystemRecord["events"]): readonly string[] {
-  const folders = new Set(eventsNamed(events, "guest-data").flatMap(({ outside = [] }) => outside));
-  if (folders.size === 0) return [];
-  return [`The service wrote data to ${[...folders].join(", ")}, which is not mirrored.`];
 }
 
 function describeVm(events: SystemRecord["events"]): readonly string[] {

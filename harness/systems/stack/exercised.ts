@@ -75,7 +75,7 @@ export function callsOf(traffic: Traffic, requests: number): readonly Call[] {
 
 type Exercise = Pick<SystemFindings, "checks" | "calls" | "failures" | "notExercised">;
 
-/** Records of earlier releases have no traffic, and so get no check. */
+/** A record without traffic gets no check. */
 export function exerciseOf({ events, lines }: Pick<SystemRecord, "events" | "lines">): Exercise {
   const [traffic] = eventsNamed(events, "traffic") as readonly unknown[] as Traffic[];
   if (traffic === undefined) return { checks: [] };

@@ -2,6 +2,7 @@
  * A native guest is an ordinary program, such as Redis, that runs on the mirrored disk. These tests
  * start none. They cover refused settings, defaults, and the checks' verdicts on hand-built events.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -19,6 +20,7 @@ import { stagesOf } from "../../../harness/check/recovery/stages.ts";
 import type { AnyOperation } from "../../../harness/check/shared/operations.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
+import { eventsFromSchema1 } from "../../../harness/record/upgrade/events.ts";
 import { BLOCKS, buildDisk, dataOffset, putBlock } from "../../harness/quick/check/disk-builder.ts";
 import { needsMount } from "../../support/native.ts";
 import { commandHere } from "../cli/here.ts";
@@ -160,7 +162,7 @@ await t.test("file-system needs one clean copy, and no damaged one", async (t) =
 await t.test("a full volume and the guest's exits are named instead of a fault", async (t) => {
   const full = event(2_000, "alert", { code: "volume-full", detail: "the volume is full" });
   const trap = (ms: number, why = "redis ended (exit status 1)") =>
-    event(ms, "vm", { state: "trapped", why });
+    eventsFromSchema1([event(ms, "vm", { state: "trapped", why })])[0] as RunEvent;
   const writes = (kind: string) =>
     [{ f: "write", invokedAt: 5_000_000, end: { kind } }] as Parameters<typeof checkGuestExits>[1];
   t.match(checkGuestExits([full, trap(2_001), trap(3_000)], writes("ok")).checks, [

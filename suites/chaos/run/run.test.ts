@@ -21,7 +21,7 @@ import {
   type StartBed,
 } from "../../../chaos/run/run.ts";
 import { HandFaults } from "../../../chaos/run/steps/by-hand.ts";
-import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
+import { readEvents, readHistory, readObject } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
@@ -100,7 +100,7 @@ await t.test("an exit on a broken invariant fails, whichever checks are chosen",
   for (const checks of [KILL.checks, KILL.checks.filter((name) => name !== "invariants")]) {
     const { verdict, folder } = await run({}, { scenario: { ...KILL, checks } });
     t.equal(verdict.verdict, "pass", JSON.stringify(verdict.checks));
-    const plan = parsePlan(JSON.stringify(readDocument(join(folder, "plan.json"))), "plan.json");
+    const plan = parsePlan(JSON.stringify(readObject(join(folder, "plan.json"))), "plan.json");
     const { lines } = readHistory(join(folder, "history.ndjson"));
     const events = readEvents(join(folder, "events.ndjson")).lines;
     const end = { process: "q1", status: 10, signal: null, expected: false };
@@ -134,8 +134,8 @@ await t.test("the folder holds what was planned, what happened, and the verdict"
     "verdict.json",
   ];
   for (const name of names) t.ok(readdirSync(folder).includes(name), name);
-  t.same(readDocument(join(folder, "verdict.json")), verdict);
-  const plan = readDocument(join(folder, "plan.json"));
+  t.same(readObject(join(folder, "verdict.json")), verdict);
+  const plan = readObject(join(folder, "plan.json"));
   t.same(parsePlan(JSON.stringify(plan), "plan.json"), planRun(KILL, { seed: SEED, bed: "sim" }));
   t.ok(readHistory(join(folder, "history.ndjson")).lines.length > 1_000, "the history is whole");
   const { lines } = readEvents(join(folder, "events.ndjson"));
@@ -215,7 +215,7 @@ await t.test("a harness failure makes the run broken, with code and hint", async
     t.equal(verdict.broken?.code, code);
     t.ok(verdict.broken?.hint !== "", "there is a hint");
     t.equal(rig?.calls.at(-1), "teardown", code);
-    t.match(readDocument(join(folder, "verdict.json")), { verdict: "broken" });
+    t.match(readObject(join(folder, "verdict.json")), { verdict: "broken" });
   }
   t.end();
 });
@@ -280,7 +280,7 @@ await t.test("an interrupted run is torn down, kept, and unknown", async (t) => 
   t.equal(isInterrupted, true);
   t.equal(verdict.verdict, "unknown");
   t.equal(rig?.calls.at(-1), "teardown");
-  t.match(readDocument(join(folder, "verdict.json")), { verdict: "unknown" });
+  t.match(readObject(join(folder, "verdict.json")), { verdict: "unknown" });
   t.end();
 });
 

@@ -101,7 +101,7 @@ await t.test("with --json stdout is the verdict document and nothing else", asyn
   t.equal(status, 0);
   t.equal(err, "");
   const verdict = parsed(out);
-  t.match(verdict, { schema: 1, verdict: "pass", seed: 8, bed: "sim", broken: null });
+  t.match(verdict, { schema: 2, verdict: "pass", seed: 8, bed: "sim", broken: null });
   const stored = readFileSync(join(cwd, ".faultline/runs/latest/verdict.json"), "utf8");
   t.same(parsed(stored), verdict, "it is what the folder holds");
   t.end();

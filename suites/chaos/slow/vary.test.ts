@@ -73,7 +73,7 @@ await t.test("a failover is false if only a slow link preceded it", async (t) =>
   const delay =
     "{ when: { after: recovered, plusMs: 1s }, fault: delay-link, on: all, latencyMs: 300, forMs: 2s }";
   const text = `workload: probe\ncalmMs: 200\nsteps: [${hang}, ${delay}]\nconverge: duplex`;
-  const countWith = async (forMs: number, latencyMs: number): Promise<number | undefined> => {
+  const countWith = async (forMs: number, latencyMs: number): Promise<number | null> => {
     const flags = `--seed 1 --vary steps.0.forMs=${forMs} --vary latencyMs=${latencyMs}`;
     return (await verdictOf(text, flags)).falseFailovers;
   };

@@ -17,7 +17,7 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import t from "tap";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
-import { readDocument, readEvents } from "../../../harness/record/reader.ts";
+import { readEvents, readVerdictFields } from "../../../harness/record/reader.ts";
 import { eventually } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
@@ -71,7 +71,7 @@ await t.test("real hosts survive the kill of the active one, by one command", as
   t.equal(exitCode, 0, `status; ${lastWords(stdout)}`);
   t.match(stdout, /^PASS /);
   t.match(stdout, /--verbose shows/);
-  const verdict = readDocument(join(latest(), "verdict.json"));
+  const verdict = readVerdictFields(join(latest(), "verdict.json"));
   t.match(verdict, { verdict: "pass", lost: { acknowledged: 0 }, divergence: { silentBlocks: 0 } });
   for (const name of ["a.log", "b.log", "q1.log", "s1.log", "toxiproxy.log"]) {
     t.ok(existsSync(join(latest(), name)), name);
@@ -136,7 +136,7 @@ await t.test("Ctrl-C ends a run with 130, a partial record and nothing left", as
   const { exitCode, stderr, stdout } = await run;
   t.equal(exitCode, 130, `status; ${lastWords(stdout)}`);
   t.equal(stdout.split("\n").at(-1), `.faultline/runs/${latest().split("/").at(-1)}`);
-  t.match(readDocument(join(latest(), "verdict.json")), { verdict: "unknown" });
+  t.match(readVerdictFields(join(latest(), "verdict.json")), { verdict: "unknown" });
   t.ok(readEvents(join(latest(), "events.ndjson")).lines.length > 10, "events");
   t.match(readFileSync(join(latest(), "history.ndjson"), "utf8"), /"type":"header"/);
   t.same(listeningIn(clusterIn(stderr)), [], "no port of the run is left");

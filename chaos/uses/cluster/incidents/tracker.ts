@@ -242,7 +242,9 @@ export class IncidentTracker {
       ...(brokenRule === null && takeover?.stages && { stages: takeover.stages }),
       peakBlocks:
         curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
-      ...(isUnprotected ? { isUnprotected, redundantMs: null } : losses.figures()),
+      ...(isUnprotected
+        ? { isUnprotected, redundantMs: null, redundancyLosses: null }
+        : losses.figures()),
       curve: [...curve, ...end].map((point) => ({ ...point, at: point.at - from })),
     };
   }

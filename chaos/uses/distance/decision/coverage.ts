@@ -21,9 +21,6 @@ import { isMet, ofRequirement, REQUIREMENTS } from "./decision.ts";
 import { bestCaseOf } from "./estimate.ts";
 import { LOAD_REMEDIES } from "./remedies.ts";
 
-/** Release 0.9.0 took shorter samples as even, and its stored sweeps keep their answers. */
-const STORED_EVEN_MS = 60_000;
-
 export function loadDoubt(
   doubt: keyof typeof LOAD_REMEDIES,
 ): Pick<Judgement, "doubt" | "why" | "remedy"> {
@@ -83,9 +80,9 @@ export function judgeSamples({ recording }: Sweep, point: Measurement): readonly
   // A timestamp's milliseconds do not make a sample longer than a second.
   const secondsAt = (at: number): number => Math.round(((lengthsMs[at] ?? 0) + overlapMs) / 1_000);
   const isCoarse =
-    ranges === undefined
-      ? longestMs >= STORED_EVEN_MS
-      : bytesPerSecond.some((rate, at) => rate * secondsAt(at) > capacity);
+    ranges?.evenBelowMs === undefined
+      ? bytesPerSecond.some((rate, at) => rate * secondsAt(at) > capacity)
+      : longestMs >= ranges.evenBelowMs;
   return [
     ...(isCoarse ? [open("burst", `a mean over ${describeTime(longestMs)}`)] : []),
     ...(gaps.length > 0 && gapRateOf(recording) > capacity

@@ -119,7 +119,7 @@ export function withStatedBase(
   // Only the slower disks' samples show commits that queue behind a longer flush.
   const isSlower =
     sweep.isDatabase === true && hardwareWithin(basis, ownMs).flushMs > DEFAULT_HARDWARE.flushMs;
-  const assumptions = sweep.assumptions?.map((assumption) =>
+  const assumptions = sweep.assumptions.map((assumption) =>
     assumption.flag === "--base-latency"
       ? { ...assumption, value: text, isDefault: false }
       : assumption,

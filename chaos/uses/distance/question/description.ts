@@ -66,6 +66,7 @@ export function descriptionOf(flags: SweepFlags, method: Method, routeFactor: nu
   const given = flags.rtt === undefined ? "distance" : "rtt";
   return {
     routeFactor,
+    assumptions: [],
     unit: /k/i.test(flags.distance ?? "") ? "km" : "miles",
     given: flags.ping === undefined ? given : "link",
     conditions: [

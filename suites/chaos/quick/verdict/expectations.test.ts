@@ -125,7 +125,16 @@ await t.test("a downtime that is certainly too long fails, however late the clie
 function interrupted(interruptionMs: number): Recovery {
   const stages = { detectMs: null, arbitrateMs: null, startMs: null, serveMs: null };
   const seen = { interruptionMs, measuredMs: interruptionMs, resolutionMs: 2 };
-  return { fault: "kill-host", target: "a", ...seen, stages, redundantMs: null, otherGaps: [] };
+  return {
+    fault: "kill-host",
+    target: "a",
+    ...seen,
+    stages,
+    redundantMs: null,
+    redundancyLosses: null,
+    writeLatencyMs: null,
+    otherGaps: [],
+  };
 }
 
 await t.test("the remainder of an interrupted full resync counts as full", (t) => {

@@ -264,7 +264,7 @@ await t.test("tests with one name are paired in any order", async (t) => {
       label: `a/b (${index + 1})`,
       test: {
         ...{ file: "a.mjs", name: "x", nth: 1, ...(index > 0 && { title: "x (2)" }) },
-        ...(digest !== null && { steps: { digest, text: "" } }),
+        steps: digest === null ? null : { digest, text: "" },
       },
     }));
   const outcome = async (old: readonly RunEntry[], runs: readonly RunEntry[]) => {

@@ -29,7 +29,8 @@ export function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
   const code = outcome === "no disk" ? "NO_VOLUME_DISK" : "NO_DOCKER";
   return {
     ...NOTHING_JUDGED,
-    ...{ schema: 1, scenario, seed: 1, bed: "containers", level: 0, proxy: "", commit: "c" },
+    conditions: null,
+    ...{ schema: 2, scenario, seed: 1, bed: "containers", level: 0, proxy: "", commit: "c" },
     verdict:
       outcome === "broken" || outcome === "no disk" ? "broken" : (checks[0]?.verdict ?? "pass"),
     checks: [...checks, { name: "convergence", verdict: "pass", why: "" }],

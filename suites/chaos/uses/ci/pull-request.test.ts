@@ -129,7 +129,7 @@ await t.test("a pull request that repairs a failing base passes, and says so", a
     /pass +a\/b +200 → 700 ms[\s\S]*Repaired since the baseline: a\/b\.[\s\S]*PASS/,
   );
   const threw = { group: "a.mjs", name: "whole file", status: "fail", why: [] } as const;
-  const fixed = { ...entry(200), test: { file: "a.mjs", name: "", nth: 1 } };
+  const fixed = { ...entry(200), test: { file: "a.mjs", name: "", nth: 1, steps: null } };
   t.same((await compareWithBaseline([fixed], { commit: "", runs: [], tests: [threw] })).repaired, [
     "a/b",
   ]);
@@ -165,7 +165,8 @@ await t.test("a later report agrees with the job", async (t) => {
   const { runs } = readBaseline("results", cwd);
   const project = { commit: "bbbbbbb2", branch: "topic" };
   const pageWith = async (folder: string, results: Partial<RunSummary>): Promise<string> => {
-    const summary = summarizeResults({ command: "run", commit: "tool", project, ...results });
+    const published = { date: new Date().toISOString(), project, ...results };
+    const summary = summarizeResults({ command: "run", commit: "tool", ...published });
     await reportOf(summary, "tap", join(cwd, folder));
     await commandHere(cwd, "report", "results", "--output", "later.html");
     return readFileSync(join(cwd, "later.html"), "utf8");

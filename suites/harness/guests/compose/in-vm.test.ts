@@ -8,6 +8,7 @@ import {
 import { sharesOfDowntime } from "../../../../harness/check/timeline/emulator-time.ts";
 import { chooseMembers } from "../../../../harness/guests/compose/read/members.ts";
 import type { HistoryLine, RunEvent } from "../../../../harness/record/types.ts";
+import { eventsFromSchema1 } from "../../../../harness/record/upgrade/events.ts";
 import { PLAN, recordWith, settled } from "../../../chaos/quick/verdict/settled.ts";
 import { guestOf } from "../../../support/compose-guest.ts";
 
@@ -137,7 +138,7 @@ await t.test("the emulator owns as much of a wait as the VM reports to be busy",
   const changes = [true, false].map((isBusy, index) =>
     event(6_000 + 10_000 * index, "host b", "guest-load", { isBusy }),
   );
-  t.equal(ownedMs(changes), 16_000, "release 0.10.0 reported only changes");
+  t.equal(ownedMs(eventsFromSchema1(changes)), 16_000, "release 0.10.0 reported only changes");
 });
 
 await t.test("the wait for a lost or distant standby is not the emulator's", async (t) => {

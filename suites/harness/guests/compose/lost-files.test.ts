@@ -134,8 +134,6 @@ await t.test("files that no read covers are named, unless they are restored", as
   });
   t.same(describeLostFiles(crash(seen, [], seen), kept), []);
   t.same(describeLostFiles(events, LOST, filesFindingOf(events, LOST)), [], "or named already");
-  const released = event(1, "files-lost", { volume: "v", members: [], count: 4, example: "a" });
-  t.match(describeLostFiles([released], []), [/at least 4 files/]);
   t.same(describeLostFiles([event(1, "written-back", { isDone: true })], []), []);
   t.match(describeLostFiles([event(1, "written-back", { isDone: false })], []), [/could not be/]);
   t.match(describeLostFiles([event(1, "files-not-listed", { when: "after" })], []), [/unnoticed/]);

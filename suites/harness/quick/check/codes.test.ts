@@ -5,7 +5,6 @@
 import t from "tap";
 import { reasonOf } from "../../../../chaos/experiments/replay/reason.ts";
 import { expectingViolation } from "../../../../chaos/run/verdict/pipeline.ts";
-import { codeOf, ruleOf } from "../../../../harness/check/codes.ts";
 import { checkInvariants } from "../../../../harness/check/invariants.ts";
 import { mergeVmChecks } from "../../../../harness/check/merge-vms.ts";
 import type { CheckResult } from "../../../../harness/record/types.ts";
@@ -37,12 +36,4 @@ await t.test("an expected violation stays one, reworded or among several VMs", a
     { ...expected, vm: "vm2" },
   ]);
   t.match(merged, { code: "violated-as-expected", why: /vm2: violated as expected/ });
-});
-
-await t.test("codes are derived for results that older releases stored", async (t) => {
-  const late = "recovered 12.0 s after the last fault, but the deadline is 10 s";
-  t.equal(codeOf({ name: "convergence", why: late }), "recovered-late");
-  t.equal(codeOf({ name: "my-checker", why: late }), undefined);
-  t.equal(codeOf({ name: "convergence", why: "no service within 10000 ms" }), undefined);
-  t.equal(ruleOf({ name: "invariants", why: "epoch-order at 1.500 ms: 3 after 4" }), "epoch-order");
 });

@@ -15,7 +15,13 @@ function warningOf(lagsMs: readonly number[], downtimeMs: number, latencyMs: num
     failed: 0,
   };
   const recovery: Recovery = {
-    ...{ fault: "kill-host", target: "a", redundantMs: null, otherGaps: [] },
+    ...{
+      fault: "kill-host",
+      target: "a",
+      redundantMs: null,
+      redundancyLosses: null,
+      otherGaps: [],
+    },
     ...{ interruptionMs: downtimeMs, measuredMs: downtimeMs, resolutionMs: Math.max(...lagsMs) },
     stages: { detectMs: null, arbitrateMs: null, startMs: null, serveMs: null },
     writeLatencyMs: { before, during: before, after: before },

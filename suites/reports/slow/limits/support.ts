@@ -28,7 +28,10 @@ export const point = (rtt: number, more: Partial<Measurement> = {}): Measurement
 
 export function sweepOf(measurements: Measurement[], more: Partial<Sweep> = {}): Sweep {
   return {
-    schema: 1,
+    schema: 2,
+    startedAt: null,
+    given: null,
+    assumptions: [],
     commit: "",
     environment: {},
     bed: "sim",

@@ -37,7 +37,7 @@ export class SysstatReader implements Reader {
   #host: string | undefined;
   /** The report after a banner is the mean since boot. An excerpt has no banner. */
   #isSinceBoot = false;
-  /** Old releases put a long name on a line of its own. */
+  /** Some versions of sysstat put a long name on a line of its own. */
   #wrapped = "";
 
   constructor(table: Table) {

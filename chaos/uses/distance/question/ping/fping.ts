@@ -29,7 +29,7 @@ export function readFping(lines: readonly string[], refuse: Refuse): Replies | n
   if (lists.length + counts.length > 1) refuse("holds several summaries of fping: keep one run");
   const listed = lists[0]?.[2]?.split(" ") ?? probes.map(([, , , ms]) => ms ?? "-");
   const times = listed.map(numberOf).filter((ms) => ms >= 0);
-  // Older releases print nothing for a probe that timed out.
+  // Some versions of fping print nothing for a probe that timed out.
   const span = Number(probes.at(-1)?.[2] ?? 0) - Number(probes[0]?.[2] ?? 0) + 1;
   const given = (counts[0] ?? []).map((text?: string) =>
     text === undefined ? text : numberOf(text),
