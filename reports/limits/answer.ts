@@ -26,9 +26,20 @@ export function describeAsGiven(rttMs: number, sweep: Sweep): string {
 /** The same rounded down, for a distance up to which an answer holds. */
 export function describeAtMost(rttMs: number, sweep: Sweep): string {
   if ((sweep.given ?? "distance") !== "distance") return `${floored(rttMs, 2)} ms round trip`;
-  return rttMs === askedRtt(sweep)
-    ? describeDistance(rttMs, sweep)
-    : `${floored(distanceOfRtt(rttMs, sweep), 0)} ${sweep.unit}`;
+  return rttMs === askedRtt(sweep) ? describeDistance(rttMs, sweep) : describeFloored(rttMs, sweep);
+}
+
+/**
+ * A range's limit is rounded down, since the next whole distance misses the objective. The stored
+ * sweeps of release 0.12.0 and earlier keep their answers.
+ */
+export function describeLimitDistance(rttMs: number, sweep: Sweep): string {
+  const isStored = sweep.basis?.isFailoverJudged !== true;
+  return isStored ? describeDistance(rttMs, sweep) : describeFloored(rttMs, sweep);
+}
+
+function describeFloored(rttMs: number, sweep: Sweep): string {
+  return `${floored(distanceOfRtt(rttMs, sweep), 0)} ${sweep.unit}`;
 }
 
 export function describeDistance(rttMs: number, scale: Scale): string {
@@ -78,7 +89,7 @@ function clause(curve: Curve, { sweep, objectives }: Findings, when = ""): strin
   const doubt = hasYes(points) ? "" : NO_YES;
   if (limit !== null) {
     const interval = `${Math.floor(distanceOfRtt(limit.low, sweep))} to ${Math.ceil(distanceOfRtt(limit.high, sweep))} ${sweep.unit}`;
-    return `reaches ${at(limit.rttMs)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${when}${cause}${doubt}`;
+    return `reaches ${describeLimitDistance(limit.rttMs, sweep)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${when}${cause}${doubt}`;
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)${when}`;
   if (curve.outcome !== "beyond")

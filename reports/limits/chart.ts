@@ -6,7 +6,13 @@
 import * as Plot from "@observablehq/plot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
-import { describeAsGiven, describeAtMost, describeDistance, distanceOfRtt } from "./answer.ts";
+import {
+  describeAsGiven,
+  describeAtMost,
+  describeDistance,
+  describeLimitDistance,
+  distanceOfRtt,
+} from "./answer.ts";
 import type { Curve, Findings, Interval } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
 import { describeFlushes, endsOf } from "./flush-range.ts";
@@ -16,6 +22,9 @@ import { askedRtt, isOnMeasuredAxis, type Sweep } from "./sweep.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
+const NOTE_HEIGHT = 16;
+/** The part of the axis that a limit's label takes on a phone. */
+const LABEL_SHARE = 0.25;
 const HOUR_MS = 3_600_000;
 const LANDMARKS = "150 miles: SplitSite tests; 10 ms: some vendors' limit";
 
@@ -40,6 +49,11 @@ interface Panel {
 interface Datum extends Interval {
   readonly rtt: number;
   readonly usable: boolean;
+}
+
+interface Mark {
+  readonly x: number;
+  readonly label: string;
 }
 
 interface Frame {
@@ -96,13 +110,16 @@ export function panel(of: Panel): Plot.PlotOptions {
   const data = allSeriesOf(of.findings, metric).flat();
   const xMax = 1.05 * Math.max(10, askedRtt(sweep) ?? 0, ...data.map(({ rtt }) => rtt));
   // Two lines of labels must fit above the objective, also on a phone.
-  const yMax = Math.max(1.4 * bound, ...data.map(({ value }) => 1.2 * value));
+  const afterFailover = of.findings.curves.flatMap((curve) => seriesAfterFailover(curve, metric));
+  const values = [...data, ...afterFailover].map(({ value }) => value);
+  const yMax = Math.max(1.4 * bound, ...values.map((value) => 1.2 * value));
+  const notes = notesOf(of, data, afterFailover.length > 0);
   const perMs = distanceOfRtt(1, sweep);
   const axis = { labelAnchor: "center", labelArrow: "none" } as const;
   return {
     height: PANEL_HEIGHT,
     marginTop: 48,
-    marginBottom: askedRtt(sweep) === null ? 98 : 84,
+    marginBottom: 68 + NOTE_HEIGHT * notes.length,
     marginLeft: 60,
     style: { fontSize: "12px" },
     x: { domain: [0, xMax] },
@@ -125,8 +142,9 @@ export function panel(of: Panel): Plot.PlotOptions {
       ),
       guides(of, { xMax, yMax }),
       of.findings.curves.flatMap(endsOf).map((end) => lineMarks(of, end)),
-      limitMarks(of),
-      legend(of, data),
+      of.findings.curves.map((curve) => failoverMarks(of, curve)),
+      limitMarks(of, xMax),
+      legend(of, notes),
     ],
   };
 }
@@ -166,8 +184,6 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
   ].filter(() => asked === null);
   const label = { frameAnchor: "left", dx: 4, dy: -9, fill: red } as const;
   const floor = { x: Plot.identity, fill: guide, fillOpacity: 0.1, clip: true };
-  // The label lies inside the floor, and below the objective's line.
-  const floorAt = { x: 0.85 * frame.xMax, y: 0.3 * Math.min(0.85 * frame.xMax, bound) };
   return [
     landmarks.map(({ rtt, name }) => [
       Plot.ruleX([rtt], { stroke: guide, strokeDasharray: "2 3" }),
@@ -198,12 +214,29 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
     Plot.ruleY([0]),
     Plot.ruleY([bound], { stroke: red }),
     Plot.text([text], { y: bound, ...label, ...outline(colours) }),
-    "percentile" in metric && metric.kind !== "request"
-      ? [
-          Plot.areaY([0, frame.xMax], floor),
-          Plot.text(["fibre floor"], { ...floorAt, fill: guide }),
-        ]
-      : null,
+    hasFloor(metric) ? Plot.areaY([0, frame.xMax], floor) : null,
+  ];
+}
+
+/** A single write or read can take no less than a round trip. */
+function hasFloor(metric: Metric): boolean {
+  return "percentile" in metric && metric.kind !== "request";
+}
+
+/** The calculated time after a failover, if the answer covers it. */
+function seriesAfterFailover(curve: Curve, metric: Metric): readonly Datum[] {
+  if (curve.limitBeforeFailoverRttMs === undefined) return [];
+  return (curve.afterFailover?.points ?? []).flatMap(({ rttMs, estimate, metric: own }) =>
+    estimate && nameOf(own) === nameOf(metric) ? { ...estimate, rtt: rttMs, usable: true } : [],
+  );
+}
+
+function failoverMarks({ objective, colours }: Panel, curve: Curve): Plot.Markish {
+  const series = seriesAfterFailover(curve, objective.metric);
+  const at = { x: "rtt", y: "value", stroke: colours[curve.level < 3 ? 2 : 3], clip: true };
+  return [
+    Plot.line(series, { ...at, strokeDasharray: "1 4", strokeLinecap: "round", strokeWidth: 2 }),
+    Plot.dot(series, { ...at, r: 4, symbol: "times" }),
   ];
 }
 
@@ -231,23 +264,40 @@ function lineMarks({ findings, objective, colours }: Panel, curve: Curve): Plot.
   ];
 }
 
-/** Marks each limit once. That of a yes is its reach, rounded down as in the text. */
-function limitMarks({ findings: { sweep, curves }, objective, colours }: Panel): Plot.Markish {
-  const all = curves.flatMap(endsOf).flatMap(({ level, limit, breaksFirst, decision }) => {
-    if (limit === null || breaksFirst !== objective.text) return [];
-    const reachMs = decision?.holdsUpToRttMs ?? null;
-    const label =
-      reachMs === null
-        ? describeDistance(limit.rttMs, sweep)
-        : describeAtMost(reachMs, { ...sweep, given: "distance" });
-    return { x: reachMs ?? limit.rttMs, label, colour: colours[level < 3 ? 2 : 3] };
+/** A level's limits, each rounded as in the text. That of a yes is its reach. */
+function limitsOf(curve: Curve, { findings: { sweep }, objective }: Panel): readonly Mark[] {
+  const reach = (x: number): Mark => ({
+    x,
+    label: describeAtMost(x, { ...sweep, given: "distance" }),
   });
+  const { limitBeforeFailoverRttMs: beforeMs, afterFailover } = curve;
+  const own = endsOf(curve).flatMap(({ limit, breaksFirst, decision }) => {
+    if (limit === null || breaksFirst !== objective.text) return [];
+    const x = limit.rttMs;
+    if (decision === null) return { x, label: describeLimitDistance(x, sweep) };
+    const reachMs = decision.answer === "no" ? null : (beforeMs ?? decision.holdsUpToRttMs);
+    return reachMs === null ? { x, label: describeDistance(x, sweep) } : reach(reachMs);
+  });
+  if (beforeMs === undefined || afterFailover?.objective !== objective.text) return own;
+  const { limitRttMs, points = [] } = afterFailover;
+  const isLocated = limitRttMs && points.some(({ answer }) => answer !== "yes");
+  // Three labels would overlap, so the faster disks' limit gives way.
+  return isLocated ? [reach(limitRttMs), ...own.slice(-1)] : own;
+}
+
+/** Marks each limit once. */
+function limitMarks(of: Panel, xMax: number): Plot.Markish {
+  const { findings, objective, colours } = of;
+  const all = findings.curves.flatMap((curve) =>
+    limitsOf(curve, of).map((mark) => ({ ...mark, colour: colours[curve.level < 3 ? 2 : 3] })),
+  );
   const limits = all
     .filter((own) => all.find(({ label }) => label === own.label) === own)
     .sort((left, right) => left.x - right.x);
   return limits.map(({ x, label, colour }, index) => {
-    // Neighbouring labels face away from each other.
-    const facesRight = index % 2 === 1;
+    // Neighbouring labels face away from each other. Near the right edge, one moves up instead.
+    const isOdd = index % 2 === 1;
+    const facesRight = isOdd && x < (1 - LABEL_SHARE) * xMax;
     return [
       Plot.ruleX([x], { y1: 0, y2: objective.bound, stroke: colour }),
       Plot.text([label], {
@@ -255,7 +305,7 @@ function limitMarks({ findings: { sweep, curves }, objective, colours }: Panel):
         y: 0,
         textAnchor: facesRight ? "start" : "end",
         dx: facesRight ? 5 : -5,
-        dy: -10,
+        dy: isOdd && !facesRight ? -24 : -10,
         fill: colour,
         fontWeight: "bold",
         ...outline(colours),
@@ -268,7 +318,12 @@ function hasMedian(metric: Metric): metric is Extract<Metric, { percentile: numb
   return "percentile" in metric && metric.percentile > 50;
 }
 
-function legend({ findings, objective, colours }: Panel, data: readonly Datum[]): Plot.Markish {
+/** The lines below the legend, each short enough for a phone. */
+function notesOf(
+  { findings, objective }: Panel,
+  data: readonly Datum[],
+  hasFailover: boolean,
+): readonly string[] {
   const { sweep } = findings;
   const { metric } = objective;
   const flushes = findings.curves.map(describeFlushes)[0] ?? "";
@@ -281,6 +336,15 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
       : []),
     ...(data.every(({ usable }) => usable) ? [] : ["hollow: left out"]),
   ];
+  const marks = [
+    ...(hasFloor(metric) ? ["shaded: fibre floor"] : []),
+    ...(hasFailover ? ["×: after a failover"] : []),
+  ];
+  const landmarks = askedRtt(sweep) === null ? LANDMARKS : "";
+  return [notes.join(", "), marks.join(", "), landmarks].filter(Boolean);
+}
+
+function legend({ findings: { sweep }, colours }: Panel, notes: readonly string[]): Plot.Markish {
   const corner = { frameAnchor: "bottom-left" } as const;
   return [
     sweep.levels.map((level, index) => {
@@ -291,9 +355,8 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
       const fill = colours[level < 3 ? 2 : 3];
       return Plot.text([name], { ...corner, dx: 170 * index - 44, dy: 56, fill });
     }),
-    Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 72, fill: colours.guide }),
-    askedRtt(sweep) === null
-      ? Plot.text([LANDMARKS], { ...corner, dx: -44, dy: 88, fill: colours.guide })
-      : null,
+    notes.map((text, index) =>
+      Plot.text([text], { ...corner, dx: -44, dy: 72 + NOTE_HEIGHT * index, fill: colours.guide }),
+    ),
   ];
 }

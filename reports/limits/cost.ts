@@ -9,9 +9,11 @@ import { askedRtt, bedSourceOf, type Sweep, sampleSourceOf, subjectOf } from "./
 import { describeBudget, describeLatency, describeTime } from "./units.ts";
 
 /** The simulator's event order moves a latency by a few microseconds, which is not worth a digit. */
+const rounded = (ms: number): number => Number(ms.toFixed(Math.abs(ms) < 1 ? 2 : 3));
+
 const time = (ms: number): string => {
   if (ms >= 10_000) return describeLatency(ms);
-  const shown = Number(ms.toFixed(Math.abs(ms) < 1 ? 2 : 3));
+  const shown = rounded(ms);
   return shown < 0 ? `-${describeTime(-shown)}` : describeTime(shown);
 };
 
@@ -21,7 +23,7 @@ export function describeCost({ cost, decision }: Curve, sweep: Sweep): string {
   const { metric, distanceMs, tailMs, addedMs, budgetMs } = cost;
   const hiddenMs = Math.max(0, -(tailMs?.value ?? 0));
   const hidden =
-    time(hiddenMs) === time(0) ? "" : `; waits for these disks hide ${time(hiddenMs)} of it`;
+    rounded(hiddenMs) === 0 ? "" : `; waits for these disks hide ${time(hiddenMs)} of it`;
   const each = `${time(distanceMs.value)} to ${isMixed(sweep) ? "a quick" : "each"} ${metric.kind}`;
   const rank = metric.isMean ? "on average" : `at p${metric.percentile}`;
   const amount =
@@ -49,8 +51,7 @@ function isMixed({ request, basis }: Sweep): boolean {
 }
 
 function tailNameOf(costs: readonly Cost[], sweep: Sweep): string {
-  if (costs.some(({ tailMs }) => time(tailMs?.value ?? 0).startsWith("-")))
-    return "+ change in queues";
+  if (costs.some(({ tailMs }) => rounded(tailMs?.value ?? 0) < 0)) return "+ change in queues";
   if (isMixed(sweep)) return "+ more trips, waits";
   if (sweep.isImpaired === true) return "+ jitter, loss, waits";
   if (

@@ -140,6 +140,7 @@ export const DOUBTS = {
   emulated: "the VM was emulated, so only its round trips carry over",
   flush: "it depends on your disks' flush time",
   software: "it depends on your software's time, which a test of the disk leaves out",
+  placement: "it depends on where the requests come from after a failover",
   spread: "it depends on how much the time without distance varies",
   shape: "it depends on the rarest delays of your hardware",
   machine: "this machine does not reach that rate without distance either",
@@ -232,6 +233,8 @@ export interface Placement {
   readonly limitRttMs: number | null;
   /** That is only the longest round trip that was tried and met them. */
   readonly isLimitFarther?: boolean;
+  /** Where it is calculated: the same at each measured distance, with the slowest disks. */
+  readonly points?: readonly Pick<Placement, "rttMs" | "metric" | "estimate" | "answer">[];
 }
 
 /** A level's curve for one flush time. */
@@ -284,7 +287,9 @@ export interface Curve {
   readonly besideDatabase?: Placement;
   /** The application has stayed at its site, and the database runs at the other. */
   readonly afterFailover?: Placement;
-  /** The round trip to plan with: the low end of the limit's interval. */
+  /** Set if the answer covers a calculated `afterFailover`: the limit without it, or null. */
+  readonly limitBeforeFailoverRttMs?: number | null;
+  /** The round trip to plan with: the low end of the limit's interval, after a failover too. */
   readonly planRttMs?: number;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";

@@ -14,7 +14,7 @@ import {
   endsOf,
 } from "./flush-range.ts";
 import { nameOf, type Objective } from "./objective.ts";
-import { describeSeries } from "./placements.ts";
+import { describeBothLimits, describeSeries, lacksFailover } from "./placements.ts";
 import { describeRecovery } from "./recovery.ts";
 import { askedRtt, bedSourceOf, subjectOf } from "./sweep.ts";
 import { describeLatency, describeTime } from "./units.ts";
@@ -42,13 +42,14 @@ function headlineOf(curve: Curve): string {
 
 /** For one distance, the answer there. For several, the limit. */
 export function answerOf(findings: Findings): string {
-  const { sweep, curves, recovery, objectives } = findings;
+  const { sweep, curves, recovery } = findings;
   const where = describeAsGiven(Math.max(0, ...sweep.rttsMs), sweep);
   const copy = recovery?.decision ? conditionOf(recovery.decision) : undefined;
   const [condition] = curves.flatMap((curve) => curve.condition ?? []);
   if (askedRtt(sweep) === null && curves.length > 0)
     return (
       describeLimits(findings) +
+      describeFailoverLimits(findings) +
       (condition === undefined
         ? ""
         : ` For this ${sweep.recording ? "recording" : "range"}: ${condition}.`) +
@@ -57,9 +58,27 @@ export function answerOf(findings: Findings): string {
   const [only = "undecided", other] = new Set([...curves.map(headlineOf), ...(copy ? [copy] : [])]);
   const each = curves.map((curve) => `${headlineOf(curve)} at ${subjectOf(curve.level, sweep)}`);
   if (copy !== undefined) each.push(`${copy} for a recovery site`);
-  const scope =
-    only === "yes" && curves.length > 0 && objectives.length === 0 ? " for bandwidth" : "";
+  const scope = only === "yes" && curves.length > 0 ? scopeOf(findings) : "";
   return `${where}: ${other === undefined ? only + scope : each.join(", ")}`;
+}
+
+/** What a yes is limited to, because nothing else was measured. */
+function scopeOf(findings: Findings): string {
+  if (findings.objectives.length === 0) return " for bandwidth";
+  const isJudged = findings.sweep.basis?.isFailoverJudged === true;
+  return isJudged && lacksFailover(findings) ? " before a failover" : "";
+}
+
+/** For a range: a sentence with the limits that a failover shortens. Empty if it shortens none. */
+function describeFailoverLimits({ curves, sweep }: Findings): string {
+  const clauses = curves.flatMap((curve) => {
+    const limitMs = curve.afterFailover?.limitRttMs ?? null;
+    if (limitMs === null || describeBothLimits(curve, sweep) === "") return [];
+    const reach =
+      limitMs === 0 ? "fails at any distance" : `reaches ${describeAtMost(limitMs, sweep)}`;
+    return `${subjectOf(curve.level, sweep)} ${reach}`;
+  });
+  return clauses.length === 0 ? "" : ` After a failover, ${clauses.join("; ")}.`;
 }
 
 /** A paragraph for each level that has something to add to the answer. */
@@ -87,8 +106,14 @@ export function describeCause({ decision, obstacle }: Curve): string {
 export function verdictOf(curve: Curve, findings: Findings): string {
   const judgement = curve.decision ?? curve.obstacle;
   if (judgement === undefined) return describePlan(curve, findings);
-  const { during, answer, remedy } = judgement;
+  const { during, answer, remedy, doubt } = judgement;
   const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
+  // `describeAfterFailover` gives the other placement, and the remedy.
+  if (doubt === "placement") {
+    const margin = describeMargin({ ...judgement, answer: "yes" }, findings, curve);
+    const limits = describeBothLimits(curve, findings.sweep);
+    return `before a failover, ${when}${margin}${limits && ` That holds up to about ${limits}.`}`;
+  }
   const sentences = [
     describePlan(curve, findings),
     (judgement.estimate === null ? "" : describeSeries(curve)) +
@@ -182,7 +207,7 @@ function describeReach(curve: Curve, { sweep }: Findings): string {
   // An application's limits are in its table.
   if (decision === null || sweep.application !== undefined) return "";
   if (decision.holdsUpToRttMs !== null)
-    return `The yes holds up to about ${describeAtMost(decision.holdsUpToRttMs, sweep)}.`;
+    return `The yes holds up to about ${describeBothLimits(curve, sweep) || describeAtMost(decision.holdsUpToRttMs, sweep)}.`;
   if (decision.answer !== "no") return "";
   // A requirement broke somewhere between two points, which locates no limit.
   if (limit !== null && decision.estimate === null) return "";

@@ -1,6 +1,8 @@
 /** Wording for answers that must hold for a range of flush times, because the user's is unknown. */
 
-import type { Curve, Decision, Findings, Interval } from "./curves.ts";
+import { isSimulated } from "../../harness/record/beds.ts";
+import type { Curve, Decision, Findings, FlushEnd, Interval } from "./curves.ts";
+import { type Sweep, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 
 /** The test of etcd's hardware guide, for the disk of the working directory. */
@@ -25,6 +27,31 @@ export function conditionOf({ answer, condition }: Decision): string {
 /** The curves that this one combines: of two flush times, or of two placements. Or else itself. */
 export function endsOf(curve: Curve): readonly Curve[] {
   return curve.byFlush ?? curve.byPlacement ?? [curve];
+}
+
+/** The curves behind a level's answer, each with the title of its table. The slower disks lead. */
+export function tabledCurvesOf(
+  curve: Curve,
+  sweep: Sweep,
+): readonly { readonly title: string; readonly own: Curve }[] {
+  const subject = subjectOf(curve.level, sweep);
+  if (curve.byPlacement !== undefined) {
+    const [beside, far] = curve.byPlacement;
+    return [
+      { title: `${subject}, ${far.series?.request}s after a failover`, own: far },
+      { title: `${subject}, ${beside.series?.request}s beside the database`, own: beside },
+    ];
+  }
+  // Only the simulator has points of its own for other disks.
+  if (curve.byFlush === undefined || sweep.basis?.source !== "simulated")
+    return [{ title: subject, own: curve }];
+  const [fast, slow] = curve.byFlush;
+  const titleOf = ({ flushMs }: FlushEnd): string => `${subject}, ${describeTime(flushMs)} flush`;
+  const isOneBed = isSimulated(sweep.bed);
+  return [
+    { title: titleOf(slow) + (isOneBed ? "" : ", simulated"), own: slow },
+    { title: isOneBed ? titleOf(fast) : `${subject}, measured`, own: fast },
+  ];
 }
 
 /** Such as "a flush of 1 to 10 ms". Empty if the flush time is known. */

@@ -13,6 +13,7 @@ import {
   describeAsGiven,
   describeDistance,
   describeFit,
+  describeLimitDistance,
   describeSetup,
   endsUndecided,
   isUndecided,
@@ -25,9 +26,9 @@ import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
 import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
-import { endsOf, FIO_COMMAND, needsFlushTime } from "./flush-range.ts";
+import { endsOf, FIO_COMMAND, needsFlushTime, tabledCurvesOf } from "./flush-range.ts";
 import { lagPanels } from "./lag-chart.ts";
-import { describeAfterFailover } from "./placements.ts";
+import { describeAfterFailover, describeBothLimits, failoverTableOf } from "./placements.ts";
 import { describeGoals, describeLoad, describeNeeds } from "./question.ts";
 import {
   describeLagMethod,
@@ -132,7 +133,7 @@ const THEME: Palette = {
   objective: "var(--red)",
   background: "var(--panel)",
 };
-const CHART = { widthMax: 720, height: 280, overTimeHeight: 200 } as const;
+const CHART = { widthMax: 720, height: 296, overTimeHeight: 200 } as const;
 /** More would not fit on the sheet. */
 const WARNINGS_MAX = 4;
 
@@ -259,14 +260,7 @@ function chartOf(findings: Findings): Content {
 function detailsOf(findings: Findings): Content {
   const { sweep, curves, dr } = findings;
   return [
-    curves.map((curve) =>
-      section(
-        subjectOf(curve.level, sweep),
-        note(describeFit(curve)),
-        tableOf(columnsOf(sweep), curve.points),
-        tableOf(lossColumnsOf(sweep), curve.points),
-      ),
-    ),
+    curves.map((curve) => tablesOfLevel(curve, sweep)),
     dr.length > 0 &&
       section(
         DR_TITLE,
@@ -280,6 +274,21 @@ function detailsOf(findings: Findings): Content {
         note(drLegendOf(sweep)),
       ),
     note(`${LEGEND} ${describeSetup(sweep)}`),
+  ];
+}
+
+function tablesOfLevel(curve: Curve, sweep: Sweep): Content {
+  const [head, ...rows] = failoverTableOf(curve, sweep);
+  return [
+    head && section(`${subjectOf(curve.level, sweep)} after a failover`, table(head, rows)),
+    tabledCurvesOf(curve, sweep).map(({ title, own }) =>
+      section(
+        title,
+        note(describeFit(own)),
+        tableOf(columnsOf(sweep), own.points),
+        tableOf(lossColumnsOf(sweep), own.points),
+      ),
+    ),
   ];
 }
 
@@ -311,14 +320,19 @@ function cardOf(curve: Curve, findings: Findings): Fact {
   if (askedRtt(sweep) !== null)
     return { label, value: answerAt(curve), tone: TONES[answerAt(curve)], detail };
   const limits = endsOf(curve).map((end) => limitOf(end, sweep));
+  const afterMs = curve.afterFailover?.limitRttMs ?? null;
+  if (afterMs !== null && describeBothLimits(curve, sweep) !== "") {
+    const value = afterMs === 0 ? "not met" : describeLimitDistance(afterMs, sweep);
+    return { label: `${label} limit after a failover`, value, detail };
+  }
   return { label: `${label} limit`, value: [...new Set(limits.toReversed())].join(" to "), detail };
 }
 
 function limitOf(curve: Curve, sweep: Sweep): string {
   const { outcome, limit, range } = curve;
-  const distance = describeDistance(limit?.rttMs ?? range?.to ?? 0, sweep);
+  const distance = describeDistance(range?.to ?? 0, sweep);
   const values = {
-    within: distance,
+    within: describeLimitDistance(limit?.rttMs ?? 0, sweep),
     beyond: endsUndecided(curve) ? `undecided at ${distance}` : `over ${distance}`,
     below: isUndecided(curve) ? "undecided" : "not met",
     unknown: "unknown",

@@ -4,7 +4,7 @@
  */
 
 import { counted } from "../model/format.ts";
-import { describeAsGiven, describeAtMost } from "./answer.ts";
+import { describeAsGiven, describeAtMost, distanceOfRtt } from "./answer.ts";
 import type { Answer, Curve, Estimate, Findings, Interval, Placement } from "./curves.ts";
 import { describeAcross, describeSpan } from "./flush-range.ts";
 import { nameOf } from "./objective.ts";
@@ -17,30 +17,73 @@ const VERDICTS = {
   undecided: "may miss the objective",
 } as const;
 
-const SCOPE = "The answer is for the application beside its database.";
+/** For a stored answer that leaves out a failover. */
+const SCOPE = "The answer is for the application beside its database. ";
 
-/** One paragraph for all levels. Empty without requests, and for an application, which has a table. */
-export function describeAfterFailover({ curves, sweep, objectives }: Findings): string {
-  if (sweep.application !== undefined) return "";
+/** Whether requests were asked about, and their time after a failover is not known. */
+export function lacksFailover({ curves, sweep, objectives }: Findings): boolean {
   const isAsked = objectives.some(({ metric }) => ["request", "throughput"].includes(metric.kind));
-  const each = curves.flatMap(({ afterFailover, level }) =>
-    afterFailover ? { level, text: describePlacement(afterFailover, sweep) } : [],
-  );
-  const [first] = each;
-  if (first === undefined) {
-    const isMissing = isAsked && sweep.request !== undefined && curves.some(({ cost }) => cost);
-    return isMissing ? "Requests after a failover to the other site were not measured." : "";
-  }
-  const isShared = each.length === curves.length && each.every(({ text }) => text === first.text);
-  const texts = each.map(({ level, text }) => `${subjectOf(level, sweep)}, ${text}`);
-  return `${SCOPE} After a failover, from the other site: ${isShared ? first.text : texts.join("; ")}.`;
+  const isTimed = sweep.request !== undefined && curves.some(({ cost }) => cost);
+  return isAsked && isTimed && curves.every(({ afterFailover }) => afterFailover === undefined);
 }
 
-function describePlacement(placement: Placement, sweep: Sweep): string {
+/** Such as "307 km after a failover, and 415 km before one". Empty unless they differ. */
+export function describeBothLimits(curve: Curve, sweep: Sweep): string {
+  const beforeMs = curve.limitBeforeFailoverRttMs;
+  const afterMs = curve.decision?.holdsUpToRttMs ?? curve.afterFailover?.limitRttMs;
+  if (!beforeMs || afterMs === undefined) return "";
+  const before = describeAtMost(beforeMs, sweep);
+  if (afterMs === null) return `${before} before a failover`;
+  if (afterMs === 0) return `${before} before a failover, and at no distance after one`;
+  const after = describeAtMost(afterMs, sweep);
+  return after === before ? "" : `${after} after a failover, and ${before} before one`;
+}
+
+/** A head, and a row for each distance. Empty unless there are several. */
+export function failoverTableOf(
+  { afterFailover }: Curve,
+  sweep: Sweep,
+): readonly (readonly string[])[] {
+  const rows = (afterFailover?.points ?? []).map(({ rttMs, metric, estimate, answer }) => [
+    distanceOfRtt(rttMs, sweep).toFixed(0),
+    rttMs.toFixed(1),
+    `${nameOf(metric)}: ${describeEstimate(estimate, answer)}`,
+    answer,
+  ]);
+  return rows.length < 2 ? [] : [[sweep.unit, "round trip ms", "estimate", "meets"], ...rows];
+}
+
+/** One paragraph for all levels. Empty without requests, and for an application, which has a table. */
+export function describeAfterFailover(findings: Findings): string {
+  const { curves, sweep } = findings;
+  if (sweep.application !== undefined) return "";
+  if (lacksFailover(findings))
+    return "Requests after a failover to the other site were not measured.";
+  const each = curves.flatMap((curve) => {
+    const { afterFailover, level } = curve;
+    return afterFailover ? { level, text: describePlacement(afterFailover, curve, sweep) } : [];
+  });
+  const [first] = each;
+  if (first === undefined) return "";
+  const isShared = each.length === curves.length && each.every(({ text }) => text === first.text);
+  const texts = each.map(({ level, text }) => `${subjectOf(level, sweep)}, ${text}`);
+  const scope = sweep.basis?.isFailoverJudged === true ? "" : SCOPE;
+  const from =
+    sweep.request !== undefined ? "from the other site" : "with the slower disk at the standby";
+  const { remedy } = curves.find(({ decision }) => decision?.doubt === "placement")?.decision ?? {};
+  return `${scope}After a failover, ${from}: ${isShared ? first.text : texts.join("; ")}.${remedy ? ` ${remedy}.` : ""}`;
+}
+
+function describePlacement(placement: Placement, { decision }: Curve, sweep: Sweep): string {
   const { roundTrips, estimate, answer, objective, rttMs, limitRttMs } = placement;
   const figures = `${describeTrips(roundTrips)}, ${describeEstimate(estimate, answer)}`;
-  if (askedRtt(sweep) !== null)
-    return objective === "" ? figures : `${figures}, ${VERDICTS[answer]}`;
+  if (decision !== null && objective !== "") {
+    // A yes has both limits in its own sentence.
+    const hasLimit = decision.answer === "no" && answer === "no" && limitRttMs;
+    const limit = hasLimit ? `, which holds up to ${describeAtMost(limitRttMs, sweep)}` : "";
+    return `${figures}, ${VERDICTS[answer]}${limit}`;
+  }
+  if (askedRtt(sweep) !== null) return figures;
   const there = `${figures} at ${describeAsGiven(rttMs, sweep)}`;
   if (objective === "") return there;
   if (limitRttMs === null || limitRttMs === 0) return `${there}, ${VERDICTS[answer]}`;

@@ -57,7 +57,9 @@ export function describeNeeds({
     ["write", "request", "throughput"].includes(metric.kind),
   );
   const passed = curves.filter(({ decision, points }) =>
-    decision === null ? points.some(({ answer }) => answer === "yes") : decision.answer === "yes",
+    decision === null
+      ? points.some(({ answer }) => answer === "yes")
+      : decision.answer === "yes" || decision.doubt === "placement",
   );
   const isWorkload = request !== undefined && (basis?.operations ?? basis?.batch) === undefined;
   if (!isTimed || passed.length === 0 || isWorkload || basis?.load?.commits === 0) return "";

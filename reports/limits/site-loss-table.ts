@@ -11,19 +11,20 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { counted } from "../model/format.ts";
 import { describeAsGiven } from "./answer.ts";
 import { nearestFirst } from "./columns.ts";
-import type { Findings, Point } from "./curves.ts";
+import type { Curve, Findings, FlushEnd, Point } from "./curves.ts";
 import {
   askedRtt,
   bedSourceOf,
   DR_WRITES_PER_SECOND,
   isProbeLoad,
-  nearestTo,
   type Sweep,
   subjectOf,
 } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 
 const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockstep, VM continues" };
+
+type Placed = Pick<Curve, "points" | "afterFailover">;
 
 interface SiteLoss {
   readonly title: string;
@@ -32,24 +33,31 @@ interface SiteLoss {
 }
 
 /**
- * Uses the distance that the user asked about. For a range, it uses the point nearest to each
- * option's limit. Null if no site loss was measured.
+ * Uses the distance that the user asked about. For a range, it uses each option's farthest point
+ * that meets the objectives, with the slower disks. Null if no site loss was measured.
  */
 export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   const isLost = ({ downtimeMs }: Point): boolean => downtimeMs !== null;
   if (!curves.some(({ points }) => points.some(isLost))) return null;
   const asked = askedRtt(sweep);
-  const pointOf = (points: readonly Point[]): Point | undefined => {
+  // On real processes, the slower disks have only simulated points.
+  const end = !isSimulated(sweep.bed) ? undefined : asked === null ? 1 : 0;
+  const endOf = (curve?: Curve): FlushEnd | undefined =>
+    end === undefined ? end : curve?.byFlush?.[end];
+  const pointOf = (curve: Placed | undefined): Point | undefined => {
+    const { points = [], afterFailover } = curve ?? {};
     if (asked !== null) return points.find(({ setRttMs }) => setRttMs === asked);
     const lost = nearestFirst(points.filter(isLost));
-    const limit = curves.find((curve) => curve.points === points)?.limit;
-    if (limit) return nearestTo(limit.rttMs, lost);
+    const limitMs = afterFailover?.limitRttMs ?? Infinity;
     // An asynchronous copy has no objectives.
-    return lost.findLast(({ meets }) => meets !== false) ?? lost[0];
+    const met = lost.filter(({ meets, setRttMs }) => meets !== false && setRttMs <= limitMs);
+    return met.findLast(({ answer }) => answer === "yes") ?? met.at(-1) ?? lost[0];
   };
   const load = isProbeLoad(sweep) ? "" : ", under the test's load, not yours";
-  const row = (name: string, points: readonly Point[] = [], flag = ""): readonly string[] => {
-    const point = pointOf(points);
+  const shown = (curve?: Curve): Placed | undefined =>
+    curve && { ...curve, points: (endOf(curve) ?? curve).points };
+  const row = (name: string, curve: Placed | undefined, flag = ""): readonly string[] => {
+    const point = pointOf(curve);
     if (point === undefined) return [name, `not measured${flag}`, "", "", ""];
     const place = asked === null ? `, at ${describeAsGiven(point.setRttMs, sweep)}` : "";
     return [
@@ -64,10 +72,12 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   const names = isNative ? { ...OPTIONS, 3: "Level 3: checkpoints, VM continues" } : OPTIONS;
   const hasLevel3 = !isNative || sweep.levels.includes(3);
   const levels = (hasLevel3 ? ([2, 3] as const) : ([2] as const)).map((level) =>
-    row(names[level], curves.find((curve) => curve.level === level)?.points),
+    row(names[level], shown(curves.find((curve) => curve.level === level))),
   );
-  const fastMs = isSimulated(sweep.bed) ? curves[0]?.byFlush?.[0].flushMs : undefined;
-  const disks = fastMs === undefined ? "" : `, ${describeTime(fastMs)} flush`;
+  const flushMs = endOf(curves[0])?.flushMs;
+  const disks = flushMs === undefined ? "" : `, ${describeTime(flushMs)} flush`;
+  const drFlushMs = end === 1 && dr.length > 0 ? curves[0]?.byFlush?.[0].flushMs : undefined;
+  const copy = `Asynchronous copy${drFlushMs === undefined ? "" : `, ${describeTime(drFlushMs)} flush`}`;
   return {
     title: `What losing a site costs${asked === null ? "" : ` at ${describeAsGiven(asked, sweep)}`}`,
     head: [
@@ -79,8 +89,8 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     ],
     rows:
       sweep.system === undefined
-        ? [...levels, row("Asynchronous copy", dr, advice)]
-        : [row(subjectOf(0, sweep), curves[0]?.points)],
+        ? [...levels, row(copy, { points: dr }, advice)]
+        : [row(subjectOf(0, sweep), shown(curves[0]))],
   };
 }
 

@@ -81,6 +81,8 @@ const basisSchema = v.object({
   fastFlushMs: v.optional(amount),
   /** A no must hold without `processingMs`. */
   isSoftwareAssumed: v.optional(v.boolean()),
+  /** A yes must hold after a failover too. Absent up to release 0.12.0. */
+  isFailoverJudged: v.optional(v.boolean()),
   /** The application ran in an emulated VM, so only its round trips count, and none of its times. */
   isEmulated: v.optional(v.boolean()),
   /** Set if only the disk was timed: the most that software is assumed to add to each flush. */
@@ -189,6 +191,8 @@ const samplesSchema = v.object({
   downtimeMs: v.nullable(amount),
   resyncMs: v.nullable(amount),
   falseFailovers: amount,
+  /** A host took its disk out of service in one of those. */
+  isDiskDropped: v.optional(v.boolean()),
   lostWrites: v.nullable(amount),
   divergentBlocks: v.nullable(amount),
   /** The most blocks in which the copies differed during the site loss. */
@@ -341,6 +345,11 @@ export function subjectOf(protection: number, { system }: Sweep): string {
 /** The round trip of a sweep that asks about one distance. Null for a range or a list. */
 export function askedRtt({ rttsMs: [only, other] }: Sweep): number | null {
   return other === undefined ? (only ?? null) : null;
+}
+
+/** By how much site a's median flush is the slower one. */
+export function flushGapMs({ flushes: [a, b] = [] }: Sweep): number {
+  return a === undefined || b === undefined ? 0 : Math.max(0, a.p50Ms - b.p50Ms);
 }
 
 export function nearestTo<Placed extends Pick<Measurement, "setRttMs">>(

@@ -14,8 +14,8 @@ import { budgetRowsOf, describeCost, partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerOf, describeCause, verdictOf } from "./direct-answer.ts";
 import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
-import { FIO_COMMAND, needsFlushTime } from "./flush-range.ts";
-import { describeAfterFailover } from "./placements.ts";
+import { endsOf, FIO_COMMAND, needsFlushTime, tabledCurvesOf } from "./flush-range.ts";
+import { describeAfterFailover, failoverTableOf } from "./placements.ts";
 import { describeLoad, describeNeeds } from "./question.ts";
 import { describeLagMethod, describeRecovery, recoveryFactsOf } from "./recovery.ts";
 import { describeBoot } from "./site-loss-table.ts";
@@ -188,7 +188,7 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
       ]),
       screen,
     )}`,
-    ...findings.curves.flatMap((curve) => tablesOf(curve, findings, screen)),
+    ...findings.curves.flatMap((curve) => tablesOfLevel(curve, findings, screen)),
     ...(findings.dr.length === 0
       ? []
       : [
@@ -217,18 +217,41 @@ function labelled(rows: readonly (readonly [string, string])[], screen: Screen):
   return lines.join("\n");
 }
 
-function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly string[] {
-  const subject = plainText(subjectOf(curve.level, findings.sweep));
+function tablesOfLevel(curve: Curve, findings: Findings, screen: Screen): readonly string[] {
+  const { sweep } = findings;
+  const afterFailover = partsOf(failoverTableOf(curve, sweep));
+  return [
+    afterFailover &&
+      `${plainText(subjectOf(curve.level, sweep))} after a failover\n${afterFailover}`,
+    ...tabledCurvesOf(curve, sweep).flatMap(({ title, own }) =>
+      tablesOf(plainText(title), own, findings, screen),
+    ),
+  ];
+}
+
+function tablesOf(
+  subject: string,
+  curve: Curve,
+  findings: Findings,
+  screen: Screen,
+): readonly string[] {
   const points = nearestFirst(curve.points);
   if (points.length === 0) return [];
   const fit = (curve.requestFit ?? curve.fit) === null ? "" : `: ${describeFit(curve)}`;
   const lost = points.filter((point) => point.downtimeMs !== null || point.falseFailovers > 0);
+  const boot = curve.level === 2 ? describeBoot(findings.sweep) : "";
+  const loss = `${subject}: loss of the active site (${sourceOf(curve, findings)}${boot})`;
   return [
-    `${subject}${fit}\n${table(points, findings, screen)}`,
+    `${wrap(subject + fit, screen.width).join("\n")}\n${table(points, findings, screen)}`,
     lost.length === 0
       ? ""
-      : `${subject}: loss of the active site (${bedSourceOf(findings.sweep)}${curve.level === 2 ? describeBoot(findings.sweep) : ""})\n${table(lost, findings, screen, lossColumnsOf)}`,
+      : `${wrap(loss, screen.width).join("\n")}\n${table(lost, findings, screen, lossColumnsOf)}`,
   ];
+}
+
+/** The slower disks are always simulated. */
+function sourceOf(curve: Curve, { curves, sweep }: Findings): string {
+  return curves.some(({ byFlush }) => byFlush?.[1] === curve) ? "simulated" : bedSourceOf(sweep);
 }
 
 function table(
@@ -238,7 +261,7 @@ function table(
   layout: typeof columnsOf = columnsOf,
 ): string {
   // Widths come from all levels, so that their tables line up.
-  const all = [...curves.flatMap((curve) => curve.points), ...dr];
+  const all = [...curves.flatMap(endsOf).flatMap((curve) => curve.points), ...dr];
   const groups = layout(sweep).map(({ title, columns }) => {
     const padded = columns.map(({ head, cell }) => {
       const width = Math.max(head.length, ...all.map((point) => cell(point).length));

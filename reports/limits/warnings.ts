@@ -94,7 +94,7 @@ function ofTime({ sweep }: Findings): readonly string[] {
 }
 
 function ofPoint(point: Point, curve: Curve, { sweep }: Findings): readonly string[] {
-  const { level, cost, linkUse } = curve;
+  const { level, cost } = curve;
   const { setRttMs, overload, incomplete, falseFailovers, requestMs, reachedPerSecond } = point;
   const placement = point.isAfterFailover === true ? " after a failover" : "";
   const where = `${subjectOf(level, sweep)} at ${describeAsGiven(setRttMs, sweep)}${placement}`;
@@ -116,11 +116,8 @@ function ofPoint(point: Point, curve: Curve, { sweep }: Findings): readonly stri
       `${where}: a write does not wait for the other site, so a site loss can lose it.`,
     );
   if (falseFailovers > 0) {
-    const timeout =
-      protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout";
-    const advice = (linkUse?.share ?? 0) >= 1 ? "Its link is full" : `Try a longer ${timeout}`;
     warnings.push(
-      `${where} lost protection without a failure, so its latencies may include unmirrored requests. ${advice}.`,
+      `${where} lost protection without a failure, so its latencies may include unmirrored requests. ${adviceOn(point, curve)}.`,
     );
   }
   if (requestMs !== undefined && requestMs.failed > 0) {
@@ -135,6 +132,13 @@ function ofPoint(point: Point, curve: Curve, { sweep }: Findings): readonly stri
     warnings.push(`${where}: machine overloaded (${overload.join("; ")}). ${effect}`);
   }
   return warnings;
+}
+
+/** For a point that lost protection without a failure. */
+function adviceOn({ isDiskDropped }: Point, { level, linkUse }: Curve): string {
+  if ((linkUse?.share ?? 0) >= 1) return "Its link is full";
+  if (isDiskDropped === true) return "A host dropped its disk";
+  return `Try a longer ${protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout"}`;
 }
 
 const INEXACT_LOSS = {

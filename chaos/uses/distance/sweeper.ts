@@ -4,7 +4,9 @@ import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { askedRtt, isUsable, type Measurement, type Sweep } from "../../../reports/limits/sweep.ts";
 import type { Sites } from "../../plan/sites.ts";
 import { planOf } from "../../run/suite/options.ts";
+import { afterFailoverOf } from "./decision/after-failover.ts";
 import { isLinkFull } from "./decision/capacity.ts";
+import { curveOf } from "./decision/curve.ts";
 import { unmetRequirement } from "./decision/decision.ts";
 import { deciding } from "./decision/latency-parts.ts";
 import { isOnCurve, meets } from "./decision/limit.ts";
@@ -117,13 +119,16 @@ export class Sweeper {
           continue;
         }
         // For a range, the HTML report gives the cost of a site loss at the farthest passing point.
+        const curve = curveOf(sweep, level, method.objectives);
+        const planMs = afterFailoverOf(curve, sweep, method.objectives)?.limitRttMs ?? Infinity;
         const isCovered = sweep.measurements.some(
           (point) =>
             point.level === level &&
             point.setRttMs > 2 * sites.linkDelayMs &&
             point.downtimeMs !== null &&
             (askedRtt(sweep) !== null ||
-              method.objectives.every((objective) => meets(point, objective, sweep.basis))),
+              (point.setRttMs <= planMs &&
+                method.objectives.every((objective) => meets(point, objective, sweep.basis)))),
         );
         const isSound = sweep.measurements.every((point) => !unmetRequirement(point, sweep.basis));
         const isLatencyOnly = isLatency && isSound && isCovered;

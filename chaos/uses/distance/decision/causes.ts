@@ -1,6 +1,7 @@
 /** Names the cause of a no, and what would turn it. remedies.ts does that for an undecided answer. */
 
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
+import { DEFAULT_POLICY } from "../../../../node/core/pair/contract/policy.ts";
 import type { Cost, Curve, Judgement } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import {
@@ -40,12 +41,11 @@ export function explained<Judged extends Judgement>(judgement: Judged, of: Case)
 
 function ofRequirement(
   { objective, isMissedWithoutDistance }: Judgement,
-  { point }: Case,
+  { point, sweep }: Case,
 ): Explanation {
   if (objective === REQUIREMENTS.safety)
     return ["a failed safety check", "Trace the point that failed"];
-  if (objective === REQUIREMENTS.stability)
-    return ["a stall that outlasts a timeout", "Remove it, or raise the timeout"];
+  if (objective === REQUIREMENTS.stability) return ofLostRedundancy(point, sweep);
   if (objective === REQUIREMENTS.service)
     return ["an interrupted service", "Trace the point's record, in its folder under points"];
   if (objective === REQUIREMENTS.bandwidth) return BANDWIDTH;
@@ -57,6 +57,17 @@ function ofRequirement(
   return [
     "requests that wait for each other's round trips",
     "Lower the rate, or let them share commits",
+  ];
+}
+
+/** Without a fault, a host drops its disk only for a stall, or for being much the slower one. */
+function ofLostRedundancy(point: Measurement, { basis }: Sweep): Explanation {
+  const { slowestMs = Infinity, timeoutMs = 0 } = basis?.disk ?? {};
+  if (deciding(point).isDiskDropped !== true || slowestMs >= timeoutMs)
+    return ["a stall that outlasts a timeout", "Remove it, or raise the timeout"];
+  return [
+    `the policy slowDiskMs, which drops a disk that flushes in ${DEFAULT_POLICY.slowDiskMs} ms or more if the other is twice as fast`,
+    "Use a faster disk at that site, or raise the policy in your cluster",
   ];
 }
 

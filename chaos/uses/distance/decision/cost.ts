@@ -13,7 +13,10 @@ import { latenciesOf, sampledLatency, samplesNeeded, statisticOf } from "./sampl
 /** A budget is usually found in one or two steps. */
 const STEPS_MAX = 20;
 
-/** Null if the round trips were not counted. They are counted first, so a short run has them too. */
+/**
+ * Null if the round trips were not counted. They are counted first, so a short run has them too.
+ * Null too after a host has dropped its disk, since writes then cross no distance.
+ */
 export function costOf(
   metric: LatencyMetric,
   bound: number | null,
@@ -21,7 +24,7 @@ export function costOf(
   basis: Basis,
 ): Cost | null {
   const trips = roundTripsOf(metric.kind, point, basis);
-  if (trips === null) return null;
+  if (trips === null || deciding(point).isDiskDropped === true) return null;
   const counts = countsOf(metric.kind, point, basis);
   const distance = mapped(trips, (count) => count * point.setRttMs);
   const parts = partsOf(metric, point, basis, bound ?? Infinity);

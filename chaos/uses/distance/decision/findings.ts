@@ -3,7 +3,7 @@
 import type { Curve, Findings } from "../../../../reports/limits/curves.ts";
 import { isOnlyRecovery, type Objective, ofMirror } from "../../../../reports/limits/objective.ts";
 import type { Sweep } from "../../../../reports/limits/sweep.ts";
-import { afterFailoverOf } from "./after-failover.ts";
+import { acrossFailover } from "./across-failover.ts";
 import { acrossRecording } from "./coverage.ts";
 import { pointOf } from "./curve.ts";
 import { curveAcrossFlushes } from "./flush-range.ts";
@@ -27,6 +27,5 @@ export function findingsOf(sweep: Sweep, asked: readonly Objective[]): Findings 
 function wholeCurveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
   if (sweep.application !== undefined) return curveAcrossPlacements(sweep, level, objectives);
   const curve = acrossRecording(curveAcrossFlushes(sweep, level, objectives), sweep, objectives);
-  const afterFailover = afterFailoverOf(curve, sweep, objectives);
-  return { ...curve, ...(afterFailover && { afterFailover }) };
+  return acrossFailover(curve, sweep, objectives);
 }

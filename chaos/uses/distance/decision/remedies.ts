@@ -62,6 +62,7 @@ export function remedyFor(
       "Give the time without distance on your hardware as --base-latency, which --from takes too",
     flush: FLUSH_REMEDY,
     software: SOFTWARE_REMEDY,
+    placement: "Run the application at both sites",
     spread: `Give its median too, as in --base-latency ${(basis?.stated?.ms ?? 0) / 2}ms,${basis?.stated?.ms}ms`,
     ramp: basis === undefined ? "Measure it again, without --from" : rampRemedy(point),
     stalls: "Run it with --bed local and FAULTLINE_TOXIPROXY=embedded",

@@ -8,6 +8,13 @@ import { has, type Rig } from "../../../../harness/rig/rig.ts";
 /** Transient states, with both copies in sync, while a pair changes its link or quorum service. */
 const PASSING_STATES = new Set<unknown>(["suspended", "blocked", "pre-elected"]);
 
+/** Whether a host has taken its disk out of service. */
+export function hasDroppedDisk(rig: Rig, since: Micros): boolean {
+  return rig
+    .events()
+    .some(({ what, code, at }) => what === "alert" && code === "disk-dead" && at >= since);
+}
+
 /**
  * How often the pair has left `duplex` (fully redundant), by dropping a host or leaving lockstep.
  * For another system, how often it has promoted a node.

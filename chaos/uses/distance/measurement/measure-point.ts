@@ -20,7 +20,7 @@ import { Incomplete } from "./clients.ts";
 import { applyFlushTimes, assumeOrdinaryDisks, impaired } from "./conditions.ts";
 import { countFromOtherSite, countRoundTrips } from "./count.ts";
 import type { Experiment } from "./experiment.ts";
-import { countFailovers } from "./failovers.ts";
+import { countFailovers, hasDroppedDisk } from "./failovers.ts";
 import { measureOperations, measureRequests, prepareRequests, writesOf } from "./latency.ts";
 import { replayOutages } from "./outage-trial.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
@@ -200,6 +200,7 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
   } finally {
     if (bed.isRealTime) point.overload = machine.overload(0);
     point.falseFailovers = countFailovers(rig, startedAt);
+    if (hasDroppedDisk(rig, startedAt)) point.isDiskDropped = true;
     point.rttAfterMs = await roundTrip();
     point.rttBeforeMs = before ?? point.rttAfterMs;
     if (bed.isRealTime) point.overload = machine.overload(driftOf(point, rig.bed));

@@ -63,6 +63,7 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
     ...(isAssumed && !flush && { fastFlushMs: NEGLIGIBLE_MS, slowFlushMs: SLOW_FLUSH_MS }),
     ...(isAssumed && flush?.isDiskOnly && { slowSoftwareMs: SLOW_SOFTWARE_MS }),
     ...(settings.isApplication && description.guest?.isEmulated && { isEmulated: true }),
+    isFailoverJudged: true,
     ...(method.isDatabase && { hasLogWaits: true }),
     ...(failover && { failover }),
     ...(disk && { disk }),

@@ -24,9 +24,11 @@ await t.test("the page shows answer and chart, and fits the screen", NEEDS_BROWS
     });
     t.match(
       await page.innerText("main"),
-      /Level 2 reaches 169 miles.* flush of 10 ms, and reaches 550 miles.* flush of 1 ms/,
+      /Level 2 reaches 169 miles.* flush of 10 ms, and reaches 549 miles.* flush of 1 ms/,
     );
     t.equal(await page.locator("figure svg:visible").count(), 1);
+    const fio = await page.locator(".command code").boundingBox();
+    t.ok(fio !== null && fio.width > 3 * fio.height, "the command has room for whole words");
     t.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
     t.same(problems, []);
   }

@@ -71,8 +71,13 @@ await t.test("a time without distance that cannot apply is refused", async (t) =
 await t.test("a stated time gets no credit for round trips that a slow disk hides", async (t) => {
   const dir = t.testdir({});
   const flags = "--rtt 5ms --flush a=12ms,b=1ms --samples 30 --objective writep50<15ms";
-  const { curve } = await ask(dir, flags);
-  t.has(curve, { decision: { answer: "yes" }, cost: { totalMs: { value: 13 }, budgetMs: 10 } });
+  const { curve, answer } = await ask(dir, flags);
+  t.has(curve, { cost: { totalMs: { value: 13 } }, afterFailover: { estimate: { value: 18 } } });
+  t.equal(
+    answer,
+    "5 ms round trip: yes if the database stays at site a",
+    "at b nothing hides them",
+  );
   t.has((await ask(dir, `${flags} --base-latency 13ms`)).curve?.decision, { doubt: "base" });
 });
 

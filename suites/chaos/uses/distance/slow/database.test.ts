@@ -48,8 +48,9 @@ await t.test("a batch takes the sum of its commits", async (t) => {
     "--rtt 0.5ms --points 2 --samples 40 --request 100000commits --base-latency 9s --objective requestavg<1m",
   );
   t.has(curve, {
-    decision: { answer: "yes" },
-    cost: { totalMs: { value: 59_000 }, budgetMs: 10_000 },
+    decision: { doubt: "placement" },
+    cost: { totalMs: { value: 59_000 } },
+    afterFailover: { estimate: { value: 109_000 } },
   });
 });
 
@@ -62,7 +63,7 @@ await t.test("a long stated time is no faulty disk", async (t) => {
       t.match(curve, { level, decision: { answer: "yes" } }, flags, { reasons });
     }
   const { curve } = await ask(t.testdir({}), `${question} --level 3 --flush 80ms`);
-  t.equal(curve?.decision?.answer, "no", "stated disks of that speed prevent the rejoin");
+  t.equal(curve?.decision?.answer, "yes", "nor do stated disks of that speed prevent the rejoin");
 });
 
 await t.test("many clients take turns in two flushes", async (t) => {

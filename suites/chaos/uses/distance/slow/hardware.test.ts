@@ -13,7 +13,11 @@ await t.test("a yes holds for a flush of 1 to 10 ms, and a no too", async (t) =>
   const flags = "--rtt 12ms --points 2 --samples 40 --request 1write+2reads --objective";
   const { answer, status, curve } = await askAsGiven(dir, flags, "request p50 < 18ms");
   // Three statements and a round trip take 15 ms.
-  t.same([status, answer], [2, "12 ms round trip: yes if your disks flush within 2.9 ms"]);
+  const moves = "if the application fails over with its database";
+  t.same(
+    [status, answer],
+    [2, `12 ms round trip: yes if your disks flush within 2.9 ms, and ${moves}`],
+  );
   t.has(curve?.decision, { answer: "undecided", doubt: "flush", estimate: { low: 16, high: 25 } });
   t.has(curve?.afterFailover, { roundTrips: { value: 4 }, estimate: { low: 52, high: 61 } });
   t.match(readFileSync(join(dir, LATEST, "report.html"), "utf8"), /fio --rw=write/);
@@ -26,11 +30,11 @@ await t.test("a yes holds for a flush of 1 to 10 ms, and a no too", async (t) =>
   t.match(await again("request p50 < 15ms"), /: no, unless a request takes under 3 ms without/);
   t.match(
     await again("request p50 < 26ms"),
-    /^12 ms round trip: yes Load.* 16 to 25 ms .*beside its database.* 4 round trips, 52 to 61 ms, misses/,
+    /^12 ms round trip: yes if the application.* 16 to 25 ms .* 4 round trips, 52 to 61 ms, misses/,
   );
   t.notMatch(readFileSync(join(dir, LATEST, "report.html"), "utf8"), /fio|Mbit|MariaDB/);
-  t.match(await again("request p50 < 62ms"), /52 to 61 ms, meets the objective/);
-  t.match(await again("request p50 < 18ms", "--base-latency=4ms"), /^12 ms round trip: yes Load/);
+  t.match(await again("request p50 < 62ms"), /: yes Load.*52 to 61 ms, meets the objective/);
+  t.match(await again("request p50 < 18ms", "--base-latency=4ms"), /trip: yes if the application/);
 });
 
 await t.test("a no that faster disks would turn is a condition", async (t) => {
@@ -78,21 +82,22 @@ await t.test("a test of the disk gives no yes that the software could undo", asy
   const flags = "--rtt 5ms --points 2 --samples 40 --request 2reads+2writes --flush fio.txt";
   // Four statements, two flushes and two round trips take 14.6 ms.
   const { answer, status, reasons } = await ask(dir, `${flags} --objective requestp50<24.1ms`);
+  const moves = "if the application fails over with its database";
   t.same(
     [status, answer],
-    [2, "5 ms round trip: yes if your software adds under 4.7 ms to a commit"],
+    [2, `5 ms round trip: yes if your software adds under 4.7 ms to a commit, and ${moves}`],
   );
   t.match(reasons[0], /--base-latency, or your application/);
   for (const [more, expected] of [
-    ["--objective=requestp50<33ms", "yes"],
+    ["--objective=requestp50<33ms", `yes ${moves}`],
+    ["--objective=requestp50<53ms", "yes"],
     ["--objective=requestp50<12.6ms", "no, unless your software takes under 0.5 ms an operation"],
-    ["--objective=requestp50<12.6ms --base-latency=2ms", "yes"],
+    ["--objective=requestp50<12.6ms --base-latency=2ms", `yes ${moves}`],
     ["--objective=requestp50<10.5ms", "no"],
     ["--objective=requestp50<24ms --base-latency=22ms", "no"],
-    ["--objective=requestp50<24ms --base-latency=13ms", "yes"],
+    ["--objective=requestp50<24ms --base-latency=13ms", `yes ${moves}`],
   ] as const) {
-    const { out } = await commandHere(dir, "limits", "--from", LATEST, ...more.split(" "));
-    t.equal(out.split("\n")[0], `5 ms round trip: ${expected}`, more);
+    t.equal((await askAgain(dir, ...more.split(" "))).answer, `5 ms round trip: ${expected}`, more);
   }
   t.match(
     await ask(dir, "--rtt 2,5ms --samples 40 --flush fio.txt --objective writep50<5.05ms"),

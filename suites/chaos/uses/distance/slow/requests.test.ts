@@ -35,7 +35,10 @@ await t.test("loss costs a request a few round trips, which can decide it", asyn
   const request = "12 writes, 3 reads, 40ms";
   const flags = "--distance 365km --points 2 --failure-timeout 1s --loss";
   const rare = await ask(t.testdir({}), `${flags} 0.1% --samples 530 --request`, request);
-  t.same([rare.status, rare.answer], [0, "365 km: yes"]);
+  t.same(
+    [rare.status, rare.answer],
+    [2, "365 km: yes if the application fails over with its database"],
+  );
   const { answer, point } = await ask(
     t.testdir({}),
     `${flags} 3% --samples 300 --request`,
@@ -72,11 +75,11 @@ await t.test("a ping file sets the link, and a workload shows its round trips", 
   });
   const flags = "--ping ping.txt --workload ./twice.mjs --samples 30 --boot-ms 2s --objective";
   const { answer, curve, point } = await ask(dir, flags, "request p50 < 40ms");
-  t.equal(answer, "11 ms round trip: yes");
+  t.equal(answer, "11 ms round trip: yes if the clients fail over with the guest");
   t.equal(curve?.requestFit?.slope.toFixed(0), "2");
   t.has(curve?.afterFailover, { roundTrips: { value: 4 }, estimate: { value: 48 }, answer: "no" });
   t.ok((point?.downtimeMs ?? 0) > 2_000, "the boot is part of the downtime");
-  const holds = curve?.decision?.holdsUpToRttMs ?? 0;
+  const holds = curve?.limitBeforeFailoverRttMs ?? 0;
   t.ok(Math.abs(holds - 18) < 0.1, `two writes of 2 ms leave 18 ms each: ${holds}`);
   t.same(
     curve?.points.flatMap(({ incomplete }) => incomplete ?? []),

@@ -1,8 +1,8 @@
 /** Asks `faultline limits` again, just inside the reach and the budget that it has printed. */
 
 import t from "tap";
-import { sized } from "../../../../support/size.ts";
-import { ask } from "./support.ts";
+import { fullSizeTest, sized } from "../../../../support/size.ts";
+import { ask, askAsGiven } from "./support.ts";
 
 const QUESTIONS = [
   "--failure-timeout 200ms --samples 30 --objective writep50<50ms",
@@ -23,5 +23,17 @@ for (const question of QUESTIONS.slice(0, sized({ small: 1, full: QUESTIONS.leng
       const { curve, reasons } = await ask(dir, `${again} --points 2 ${question}`);
       t.equal(curve?.decision?.answer, "yes", again, { reasons });
     }
+  });
+}
+
+// A stated time then counts as flushes, behind which commits queue.
+for (const question of QUESTIONS) {
+  await fullSizeTest(`the budget for unknown disks gets a yes: ${question}`, {}, async (t) => {
+    const dir = t.testdir({});
+    const flags = `--distance 150mi --points 2 ${question}`;
+    const budgetMs = (await askAsGiven(dir, flags)).curve?.cost?.budgetMs ?? NaN;
+    const again = `${flags} --base-latency ${(0.999 * budgetMs).toFixed(2)}ms`;
+    const { curve, reasons } = await askAsGiven(dir, again);
+    t.equal(curve?.decision?.answer, "yes", again, { reasons });
   });
 }

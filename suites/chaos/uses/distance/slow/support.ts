@@ -28,7 +28,8 @@ export function ask(dir: string, flags: string, ...more: string[]) {
 
 /** The same without a flush time of its own. */
 export function askAsGiven(dir: string, flags: string, ...more: string[]) {
-  return answerTo(dir, [...`--bed sim --level 2 ${flags}`.split(" "), ...more]);
+  const level = flags.includes("--level") ? "" : "--level 2 ";
+  return answerTo(dir, [...`--bed sim ${level}${flags}`.split(" "), ...more]);
 }
 
 /** Judges the last sweep in `dir` again, without simulating it. */

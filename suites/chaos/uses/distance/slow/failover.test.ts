@@ -1,0 +1,96 @@
+/** A plain yes of `faultline limits` holds after a failover too, and its page supports the answer. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { fullSizeTest } from "../../../../support/size.ts";
+import { ask, askAgain, askAsGiven } from "./support.ts";
+
+const LATEST = ".faultline/limits/latest";
+const MOVES = "yes if the application fails over with its database";
+
+const textOfPage = (dir: string): string =>
+  readFileSync(join(dir, LATEST, "report.html"), "utf8")
+    .replaceAll(/<[^>]*>/g, " ")
+    .replaceAll(/\s+/g, " ");
+
+await t.test("a yes for one placement is a condition, with both limits", async (t) => {
+  const dir = t.testdir({});
+  // Five statements and flushes take 10 ms, with 5 round trips before a failover and 10 after one.
+  const flags = "--rtt 6ms --samples 40 --request 5writes --objective requestp50<60ms";
+  const { answer, status, curve, reasons } = await ask(dir, flags);
+  t.same([status, answer], [2, `6 ms round trip: ${MOVES}`]);
+  t.has(curve, {
+    decision: { answer: "undecided", doubt: "placement", holdsUpToRttMs: null },
+    answers: { latency: "undecided" },
+    afterFailover: { answer: "no", limitRttMs: 5 },
+    limitBeforeFailoverRttMs: 10,
+    cost: { budgetMs: null },
+  });
+  t.match(reasons[0], /5 ms round trip after a failover, and 10 ms round trip before one/);
+  t.has(await askAgain(dir, "--objective=requestp50<80ms"), {
+    status: 0,
+    answer: "6 ms round trip: yes",
+    curve: { decision: { holdsUpToRttMs: 7 }, cost: { budgetMs: 20 } },
+  });
+  t.has(
+    await askAgain(dir, "--objective=requestp50<60ms", "--objective=writep50<8.5ms"),
+    { answer: `6 ms round trip: ${MOVES}` },
+    "beside a closer objective that a failover does not change",
+  );
+  t.has(await askAgain(dir, "--objective=requestp50<30ms"), { answer: "6 ms round trip: no" });
+
+  const sweep = JSON.parse(readFileSync(join(dir, LATEST, "sweep.json"), "utf8"));
+  const basis = { ...sweep.basis, isFailoverJudged: undefined };
+  writeFileSync(join(dir, LATEST, "sweep.json"), JSON.stringify({ ...sweep, basis }));
+  t.has(
+    await askAgain(dir, "--objective=requestp50<60ms"),
+    { status: 0, answer: "6 ms round trip: yes" },
+    "a sweep of an earlier release keeps its answer",
+  );
+  t.match(textOfPage(dir), "The answer is for the application beside its database");
+});
+
+await t.test("loss withholds a yes only where a statement's timeout could miss it", async (t) => {
+  const dir = t.testdir({});
+  const flags = "--rtt 2ms --points 2 --samples 100 --failure-timeout 1s --request 4reads+1write";
+  const { answer } = await ask(dir, `${flags} --loss 1% --objective requestp90<100ms`);
+  t.equal(answer, `2 ms round trip: ${MOVES}`, "one request in ten loses a statement's packet");
+  t.equal((await askAgain(dir, "--objective=requestp90<1s")).answer, "2 ms round trip: yes");
+});
+
+await fullSizeTest("under load, the limit after a failover gets a plain yes", {}, async (t) => {
+  const dir = t.testdir({});
+  const flags = "--request 5writes --rate 50 --flush 3ms --objective requestp99<100ms";
+  const { answer, curve } = await ask(dir, `--distance 390km ${flags}`);
+  t.equal(answer, `390 km: ${MOVES}`);
+  const limitMs = curve?.afterFailover?.limitRttMs ?? NaN;
+  t.ok(limitMs > 3.5 && limitMs < 5, `${limitMs} ms`);
+  const again = await ask(dir, `--rtt ${(0.98 * limitMs).toFixed(2)}ms --points 2 ${flags}`);
+  t.equal(again.curve?.decision?.answer, "yes");
+});
+
+await t.test("a range gives both limits, and a row for the one to plan with", async (t) => {
+  const dir = t.testdir({});
+  const flags = "--distance 0..900km --samples 40 --request 5writes --objective requestp50<60ms";
+  const { answer, curve } = await ask(dir, flags);
+  t.match(answer, /reaches 680 km .* After a failover, Level 2 reaches 340 km\.$/);
+  t.equal(curve?.planRttMs, 5);
+  t.match(textOfPage(dir), /VM restarts, at 340 km .* blocks, under the test/);
+  t.match(textOfPage(dir), /Level 2 after a failover .* 340 5.0 request p50: 60 ms yes 680 /);
+});
+
+await t.test("with unknown disks, each limit has a table in which it is met", async (t) => {
+  const dir = t.testdir({});
+  const { answer } = await askAsGiven(
+    dir,
+    "--distance 0..600mi --samples 40",
+    "--objective=writep50<15ms",
+  );
+  t.match(answer, /reaches 169 miles .* reaches 549 miles/);
+  const text = textOfPage(dir);
+  t.match(text, /Typical write \(simulated, 10 ms flush\).* VM restarts, at 169 miles/);
+  t.match(
+    text,
+    /Level 2, 10 ms flush .* 169 4.0 [-\d. ]* yes .* Level 2, 1 ms flush .* 549 13.0 [-\d. ]* yes/,
+  );
+});
