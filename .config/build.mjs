@@ -93,7 +93,16 @@ const HARNESS_ENTRIES = {
   worker: "chaos/uses/ci/worker.js",
 };
 /** Packages that most commands load. The others stay in node_modules. */
-const INLINED = ["execa", "minimatch", "pure-rand", "simple-statistics", "valibot", "ws", "yaml"];
+const INLINED = [
+  "@exodus/bytes",
+  "execa",
+  "minimatch",
+  "pure-rand",
+  "simple-statistics",
+  "valibot",
+  "ws",
+  "yaml",
+];
 
 const FOR_NODE = {
   absWorkingDir: ROOT,

@@ -47,16 +47,19 @@ export function attemptWith(env: Env, adopt?: (child: ChildProcess) => void): At
       detached: adopt !== undefined,
     });
     adopt?.(child);
-    let isTimedOut = false;
+    const deadline = new AbortController();
     // With execa's `timeout`, a plugin of the killed command could keep the pipes open for ever.
     const giveUp = (): void => {
-      isTimedOut = true;
+      deadline.abort();
       child.kill("SIGKILL");
       child.stdout.destroy();
       child.stderr.destroy();
     };
     const timer = withinMs === 0 ? undefined : setTimeout(giveUp, withinMs);
-    const { exitCode = null, code, stdout = "", stderr = "", all = "" } = await child;
+    // A command that could not be spawned has no output.
+    const result: Partial<Awaited<typeof child>> = await child;
+    const { exitCode = null, code, stdout = "", stderr = "", all = "" } = result;
+    const isTimedOut = deadline.signal.aborted;
     clearTimeout(timer);
     const status = isTimedOut ? null : exitCode;
     const isMissing = code === "ENOENT";

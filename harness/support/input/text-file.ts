@@ -8,11 +8,11 @@ import { Socket } from "node:net";
 import { addAbortSignal, pipeline, type Readable } from "node:stream";
 import { getSystemErrorMap } from "node:util";
 import { createGunzip, gunzipSync } from "node:zlib";
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { UsageError } from "../usage-error.ts";
 
 export const MIB = 1_048_576;
 const GZIPPED = /\.gz$/i;
-const UTF_16_BY_MARK: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
 const CHUNK_BYTES = 65_536;
 const POLL_MS = 2;
 
@@ -101,7 +101,7 @@ function textOf(bytes: Buffer): string {
 
 /** It drops the byte order mark. */
 function decoderOf(start: Buffer): InstanceType<typeof TextDecoder> {
-  return new TextDecoder(UTF_16_BY_MARK[start.toString("hex", 0, 2)] ?? "utf-8");
+  return new TextDecoder(getBOMEncoding(start) ?? "utf-8");
 }
 
 async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Buffer> {

@@ -1,5 +1,5 @@
 /** Decompresses the body of an HTTP reply. */
-import { brotliDecompressSync, inflateRawSync, unzipSync } from "node:zlib";
+import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { Decompress } from "fzstd";
 
 /**
@@ -15,11 +15,9 @@ function decode(bytes: Buffer, encoding: string, maxOutputLength: number): Buffe
   if (encoding === "identity") return bytes;
   if (encoding === "br") return brotliDecompressSync(bytes, { maxOutputLength });
   if (encoding === "zstd") return zstdDecompress(bytes, maxOutputLength);
-  if (!/^(x-gzip|gzip|deflate)$/.test(encoding))
-    throw new Error(`the reply has the unknown encoding ${encoding}`);
-  // Some servers omit the zlib header, whose low four bits name the method 8.
-  const isRaw = encoding === "deflate" && (bytes.readUInt8(0) & 0x0f) !== 8;
-  return (isRaw ? inflateRawSync : unzipSync)(bytes, { maxOutputLength });
+  if (["gzip", "x-gzip", "deflate"].includes(encoding))
+    return unzipSync(bytes, { maxOutputLength });
+  throw new Error(`the reply has the unknown encoding ${encoding}`);
 }
 
 /** Node has zstd only from version 22.15 on. */

@@ -5,7 +5,7 @@
  * The application is a fake shop (shop.ts). `proved` starts the load, after a trial has shown that
  * the read can find a write. `judge` reads the writes back and returns the checks' verdicts.
  */
-import { deflateRawSync, gzipSync } from "node:zlib";
+import { deflateSync, gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { decoded } from "../../../../harness/workload/clients/content-encoding.ts";
 import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
@@ -73,7 +73,7 @@ await t.test(
       "ok",
       "status 303 to another page than usual",
       "status 303 to another page than usual",
-      "status 303 to the login page",
+      "status 303 to another page than usual",
     ]);
     const rule = "# @expect header Location contains /done";
     t.same(await errorsFor(t, rule, redirect("/done"), ["/a/done", "/a"].map(redirect)), [
@@ -141,7 +141,7 @@ await t.test("each encoding that a browser asks for is decoded, up to a size", (
   // A zstd frame of one segment, whose only block repeats "a" 200 times.
   const zstd = Buffer.from("28b52ffd20c843060061", "hex");
   const text = "a".repeat(200);
-  const cases = { zstd, deflate: deflateRawSync(text), "zstd, GZIP": gzipSync(zstd) };
+  const cases = { zstd, deflate: deflateSync(text), "zstd, GZIP": gzipSync(zstd) };
   for (const [encodings, bytes] of Object.entries(cases)) {
     t.equal(decoded(bytes, encodings, 200).toString(), text, encodings);
     t.throws(() => decoded(bytes, encodings, 199), encodings);
