@@ -37,7 +37,10 @@ export type {
   ReadAnswer,
   ReadControls,
   ReadDescription,
+  ReadNotes,
   ReadProof,
+  RecordedReadBack,
+  ReplyValue,
   RequestDetails,
 } from "../harness/record/request-details.ts";
 export type { QuotedExchange, Story, StoryRead } from "../harness/record/story.ts";

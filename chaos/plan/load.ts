@@ -145,7 +145,11 @@ function parseWorkloadOptions(name: string, given: WorkloadOptions = {}): Worklo
     ? { status: v.optional(wholeNumber(200, 599), 200) }
     : {};
   const schema = v.strictObject({ ...optionSchemasOf(options), ...status });
-  return parseOptions(schema, given, hint) as WorkloadOptions;
+  const parsed = parseOptions(schema, given, hint) as WorkloadOptions;
+  // A request file waits in another way for a time that the user has set, even if it is the default.
+  const isKept = ([option]: readonly [string, unknown]): boolean =>
+    traitsOf(name).requests === undefined || Object.hasOwn(given, option);
+  return Object.fromEntries(Object.entries(parsed).filter(isKept));
 }
 
 /** @throws HarnessError BAD_SCENARIO, also for a file or URL that the user has not named */

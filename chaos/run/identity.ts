@@ -93,7 +93,8 @@ function loadOf({ name, spec, probePeriodMs }: Plan["workload"]): Fields {
     rate,
     timeoutMs: clientTimeoutMs,
   } = spec;
-  const shared = { clientTimeoutMs, ...optionsOf("workload option", spec.options) };
+  const options = { ...traitsOf(name).requests?.defaults, ...spec.options };
+  const shared = { clientTimeoutMs, ...optionsOf("workload option", options) };
   // The run may choose the rate of an HTTP workload.
   if (traitsOf(name).replacesProbe) return shared;
   const clientSites = spec.sites.length;

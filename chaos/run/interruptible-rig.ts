@@ -41,7 +41,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     stop: async () => workload.stop?.(),
     drain: (deadline) => wait(async () => workload.drain?.(deadline)),
     live: workload.live && guardedHistory(workload.live),
-    finish: (deadline, onProgress) => wait(() => workload.finish(deadline, onProgress)),
+    finish: (...args) => wait(() => workload.finish(...args)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;
   const { examine } = rig;

@@ -8,6 +8,7 @@
  */
 
 import { rmSync } from "node:fs";
+import { faultSpansOf } from "../../harness/check/durability/interrupted.ts";
 import { isNative } from "../../harness/guests/guest.ts";
 import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
@@ -123,6 +124,8 @@ export class RunSession {
         throw error;
       });
     this.#workload = workload;
+    const ignored = traitsOf(spec.workload).requests?.ignored();
+    if (ignored !== undefined) rig.report("requests-ignored", { why: ignored });
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));
     if (spec.warmsEmulator === true) onProgress("measuring the baseline");
@@ -203,10 +206,11 @@ export class RunSession {
     });
     await rig.release();
     onProgress("reading back");
+    const lastFaultAt = faultSpansOf(rig.events()).at(-1)?.to;
     await injections.healAll();
     const onWait = (line: string): void => onProgress(line, true);
     if (hasConverged || (await this.#untilGuestRuns()))
-      await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait);
+      await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait, lastFaultAt);
     else {
       onWait("nothing can be read back: the guest does not start");
       await this.#workload?.stop?.();

@@ -20,5 +20,7 @@ export const CHECK_CODES = [
   "writes-unreadable",
   /** The check passes, but only because the `@allow` lines of a request file accept some writes. */
   "allowed",
+  /** `retries`: some writes are stored whole, but the application never acknowledges them. */
+  "refused-for-good",
 ] as const;
 export type CheckCode = (typeof CHECK_CODES)[number];

@@ -46,6 +46,8 @@ interface HarnessEvents {
   };
   /** The result of a checker of a user's workload. */
   "workload-check": { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
+  /** Names the requests of a request file that were not sent. */
+  "requests-ignored": { why: string };
   exit: {
     process: string;
     status: number | null;

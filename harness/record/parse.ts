@@ -8,7 +8,7 @@
 import * as v from "valibot";
 import { asRunEvent } from "./events.ts";
 import type { StoredLine } from "./history-line.ts";
-import { requestDetailsSchema } from "./request-details.ts";
+import { requestDetailsSchema } from "./request-schema.ts";
 import type {
   HistoryEvent,
   HistoryLine,

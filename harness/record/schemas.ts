@@ -14,7 +14,7 @@ export const SUMMARY_SCHEMA = 2;
  */
 export function knownSchema(stated: unknown, current: number, place: string): number {
   if (typeof stated !== "number" || !Number.isSafeInteger(stated) || stated < 1) {
-    const found = JSON.stringify(stated) ?? "missing";
+    const found = stated === undefined ? "missing" : JSON.stringify(stated);
     throw new HarnessError("BAD_RECORD", `${place}: "schema" is ${found}, expected ${current}`, {
       hint: "Compare the file with docs/reference/record.md.",
     });

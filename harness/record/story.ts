@@ -16,6 +16,8 @@ export interface StoryRead extends QuotedExchange {
   /** What the reply shows, such as `absent` or `breaks @expect $.state == "done"`. */
   readonly finding: string;
   readonly isWhole: boolean;
+  /** How it differs from the replies for writes that no fault has hit, in sentences. */
+  readonly differences?: readonly string[];
   /** The reply for a whole write, before any fault. */
   readonly usualReply?: string;
 }
@@ -33,6 +35,8 @@ export interface Story {
   readonly timing?: string;
   readonly reads: readonly StoryRead[];
   readonly remedy: string;
+  /** The `@undone` lines that would make these replies count as absent, and the read of each. */
+  readonly undone?: readonly { readonly lines: readonly string[]; readonly above: string }[];
   /** The `@allow` line that would settle the finding, and the lines above which it belongs. */
   readonly allow?: { readonly line: string; readonly above: readonly string[] };
   /** How many other writes have this finding, and the first of them. */
@@ -66,10 +70,12 @@ export const storySchema: v.GenericSchema<Story> = v.object({
       ...exchange,
       finding: text,
       isWhole: v.boolean(),
+      differences: v.exactOptional(v.array(text)),
       usualReply: v.exactOptional(text),
     }),
   ),
   remedy: text,
+  undone: v.exactOptional(v.array(v.object({ lines: v.array(text), above: text }))),
   allow: v.exactOptional(v.object({ line: text, above: v.array(text) })),
   otherCount: v.number(),
   others: v.array(v.object({ id: text, state: text, timing: text })),

@@ -164,8 +164,15 @@ export interface Workload {
    * for real time, in which they could time out.
    */
   drain?(deadline: Micros): Promise<void>;
-  /** Stops the load, then reads every key with role `readback` to complete the history. */
-  finish(deadline: Micros, onProgress?: (line: string) => void): Promise<void>;
+  /**
+   * Stops the load, then reads every key with role `readback` to complete the history. A
+   * request file watches for late copies until some time after `lastFaultAt`.
+   */
+  finish(
+    deadline: Micros,
+    onProgress?: (line: string) => void,
+    lastFaultAt?: Micros,
+  ): Promise<void>;
 }
 
 /** Lets a run check its history while the load continues. */

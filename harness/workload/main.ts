@@ -5,8 +5,8 @@
  *
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
  * `slow-down`, `crowd on`, `crowd off`, `lone <command>`, `drain <deadline>` or
- * `finish <deadline>` (run clock, microseconds). Until the clients are ready, `replied <time>` gives
- * the last reply that a switch has seen. EOF means that the harness is gone.
+ * `finish <deadline> [<last fault>]` (run clock, microseconds). Until the clients are ready,
+ * `replied <time>` gives the last reply that a switch has seen. EOF means that the harness is gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -216,9 +216,13 @@ async function main(): Promise<void> {
   let workload: RunningLoad | null = null;
   let isFinishing = false;
 
-  async function finish(running: RunningLoad, deadline: number): Promise<void> {
+  async function finish(
+    running: RunningLoad,
+    deadline: number,
+    lastFaultAt?: number,
+  ): Promise<void> {
     setInterval(() => tell({ finishing: true }), HEARTBEAT_MS);
-    await running.finish(deadline, (progress) => tell({ progress }));
+    await running.finish(deadline, (progress) => tell({ progress }), lastFaultAt);
     clearInterval(telling);
     history.close();
     tell({ done: true, operations: recorder.counts() }, () => process.exit(0));
@@ -230,7 +234,7 @@ async function main(): Promise<void> {
       if (line === "crowd on" || line === "crowd off") return workload?.crowd(line === "crowd on");
       const lone = LONE_COMMANDS.find((command) => line === `lone ${command}`);
       if (lone !== undefined) return workload?.lone(lone);
-      const [word = "", argument = ""] = line.trim().split(/\s+/);
+      const [word = "", argument = "", lastFault] = line.trim().split(/\s+/);
       const deadline = Number(argument);
       if (word === "replied") {
         lastReplyAt = Number(argument);
@@ -251,7 +255,9 @@ async function main(): Promise<void> {
         return;
       }
       isFinishing = true;
-      finish(workload, deadline).catch(crash);
+      finish(workload, deadline, lastFault === undefined ? undefined : Number(lastFault)).catch(
+        crash,
+      );
     })
     .on("close", leave);
 

@@ -9,7 +9,7 @@ import { allowedLossMsOf } from "../check/requests/allowances.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
-import { PERIOD_MS, RequestLoad, type RequestSetting } from "./requests/load.ts";
+import { DRAIN_MS, PERIOD_MS, RequestLoad, type RequestSetting } from "./requests/load.ts";
 import { unverifiableIn } from "./requests/sending/setup-record.ts";
 import { isRequestFile, type Origin, requestFileAt } from "./requests/syntax/file.ts";
 import type { SentInputs } from "./requests/syntax/inputs.ts";
@@ -32,6 +32,10 @@ export interface WorkloadTraits {
     origins(): readonly Origin[];
     /** Notes on the parts of the file that are ignored. */
     notes(): readonly string[];
+    /** The options that a plan leaves out unless the user has set them. */
+    readonly defaults: Readonly<Record<string, number>>;
+    /** The note that names the requests that are not sent, if there are any. */
+    ignored(): string | undefined;
     hasRead(): boolean;
     /** The longest time of its `@allow loss` lines. */
     allowedLossMs(): number | undefined;
@@ -59,7 +63,9 @@ function ofRequestFile(path: string): WorkloadTraits {
     requests: {
       origins: () => requestFileAt(path).origins,
       notes: () => requestFileAt(path).notes,
+      ignored: () => requestFileAt(path).ignored,
       inputs: () => requestFileAt(path).inputs,
+      defaults: { drainMs: DRAIN_MS },
       hasRead: () => requestFileAt(path).reads.length > 0,
       allowedLossMs: () => allowedLossMsOf(requestFileAt(path).reads),
       unverifiableSetup: () => unverifiableIn(requestFileAt(path))?.at,

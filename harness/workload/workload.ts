@@ -228,7 +228,11 @@ export class RunningLoad implements Workload {
    * Stops the load and reads back. Each reply extends the deadline, since a longer run has more
    * keys to read.
    */
-  async finish(due: Micros, onProgress?: (line: string) => void): Promise<void> {
+  async finish(
+    due: Micros,
+    onProgress?: (line: string) => void,
+    lastFaultAt?: Micros,
+  ): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
     const deadline = due + 2_000 * Math.max(0, (spec.timeoutMs ?? 0) - TIMEOUT_MS);
@@ -247,7 +251,7 @@ export class RunningLoad implements Workload {
       renewed = await readBack(clock, readings, by, onProgress);
     };
     for (const { requests, places } of this.#spaces)
-      await requests?.readBack(places[0].recorder.slot(), onProgress);
+      await requests?.readBack(places[0].recorder.slot(), onProgress, lastFaultAt);
     await this.#spaces[0]?.requests?.checkSlots(onProgress);
     if (traitsOf(spec.workload).data !== "ids")
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());

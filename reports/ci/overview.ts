@@ -171,6 +171,11 @@ export function scenarioNotes(summary: RunSummary): readonly string[] {
     ...listNote("Violated as expected", names("violated as expected")),
     ...listNote("Lost writes were given up by a resolution or promotion", names("writes given up")),
     ...listNote("Unavailable by design", names("unavailable by design")),
+    ...new Set(
+      shown
+        .flatMap(({ system }) => system?.warnings ?? [])
+        .map((text) => `Warning: ${text.replace(/\.$/, "")}.`),
+    ),
     ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
   ];
 }

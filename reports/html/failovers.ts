@@ -1,7 +1,7 @@
 /** The HTML report's section on a series: each failover's downtime and interrupted writes. */
 import * as Plot from "@observablehq/plot";
 import { describeAim } from "../../harness/check/native/aimed-crash.ts";
-import type { Fate } from "../../harness/check/requests/readings.ts";
+import type { Fate } from "../../harness/check/requests/comparison.ts";
 import { downtimeOf, FATES, type FailoverView, fatesText } from "../model/failovers.ts";
 import { counted, formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { chart } from "./chart.ts";

@@ -1,7 +1,7 @@
 /** The story of a failure on a run's page, with the log around its fault and the other such writes. */
 import type { QuotedExchange, Story, StoryRead } from "../../harness/record/story.ts";
 import { counted } from "../model/format.ts";
-import { allowText, titleOf } from "../model/stories.ts";
+import { allowText, titleOf, undoneTexts } from "../model/stories.ts";
 import { callout, command, folded, note, quoteList, table } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
@@ -14,6 +14,7 @@ export function storySection(story: Story): Html {
     timing && html`<p>${timing}</p>`,
     reads.map(exchangeOf),
     callout("unknown", "Remedy", remedy),
+    undoneTexts(story).map(([text, lines]) => command(text, lines.join("\n"))),
     allow && command(allowText(story) ?? "", allow.line),
     logOf(story),
     others.length > 0 &&
@@ -36,7 +37,7 @@ function exchangeOf(exchange: QuotedExchange | StoryRead): Html {
   const finding =
     read && html` <span class="badge ${read.isWhole ? "pass" : "fail"}">${read.finding}</span>`;
   return html`<div class="exchange"><h3>${exchange.name} <span class="muted">${exchange.at}</span>${finding}</h3>
-<dl>${part("Request", exchange.request)}${part("Reply", exchange.reply)}${part("Reply for another write, before the faults", read?.usualReply)}</dl></div>`;
+<dl>${part("Request", exchange.request)}${part("Reply", exchange.reply)}${part("Reply for another write, before the faults", read?.usualReply)}</dl>${read?.differences?.map((text) => html`<p>${text}</p>`)}</div>`;
 }
 
 function logOf({ log }: Story): Content {

@@ -29,13 +29,9 @@ export function describeAtMost(rttMs: number, sweep: Sweep): string {
   return rttMs === askedRtt(sweep) ? describeDistance(rttMs, sweep) : describeFloored(rttMs, sweep);
 }
 
-/**
- * A range's limit is rounded down, since the next whole distance misses the objective. The stored
- * sweeps of release 0.12.0 and earlier keep their answers.
- */
+/** A limit that holds after a failover is rounded down, since the next whole distance misses it. */
 export function describeLimitDistance(rttMs: number, sweep: Sweep): string {
-  const isStored = sweep.basis?.isFailoverJudged !== true;
-  return isStored ? describeDistance(rttMs, sweep) : describeFloored(rttMs, sweep);
+  return (sweep.basis?.isFailoverJudged ? describeFloored : describeDistance)(rttMs, sweep);
 }
 
 function describeFloored(rttMs: number, sweep: Sweep): string {

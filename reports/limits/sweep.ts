@@ -81,7 +81,7 @@ const basisSchema = v.object({
   fastFlushMs: v.optional(amount),
   /** A no must hold without `processingMs`. */
   isSoftwareAssumed: v.optional(v.boolean()),
-  /** A yes must hold after a failover too. Absent up to release 0.12.0. */
+  /** A yes must hold after a failover too. */
   isFailoverJudged: v.optional(v.boolean()),
   /** The application ran in an emulated VM, so only its round trips count, and none of its times. */
   isEmulated: v.optional(v.boolean()),

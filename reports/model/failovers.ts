@@ -2,7 +2,7 @@
  * Describes a series of failovers: the spread of its downtime, the writes that it interrupted, and
  * what a pass is worth. The words do not grow with the number of failovers.
  */
-import type { Fate } from "../../harness/check/requests/readings.ts";
+import type { Fate } from "../../harness/check/requests/comparison.ts";
 import { median, summarize } from "../../harness/check/shared/stats.ts";
 import type { Failover, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { type Fact, factText } from "./fact.ts";

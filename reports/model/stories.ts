@@ -18,8 +18,23 @@ export function titleOf({ title, otherCount }: Story): string {
 }
 
 /** Undefined if no line would settle the failure. The line itself follows this sentence. */
-export function allowText({ allow }: Story): string | undefined {
-  return allow && `If you accept that, put this line above ${LIST.format(allow.above)}:`;
+export function allowText({ allow, undone }: Story): string | undefined {
+  if (allow === undefined) return undefined;
+  const place = LIST.format(allow.above);
+  return undone === undefined
+    ? `If you accept that, put this line above ${place}:`
+    : `The write is then lost. If you accept that, also put this line above ${place}:`;
+}
+
+/** Each sentence with the `@undone` lines that follow it. */
+export function undoneTexts({
+  undone = [],
+}: Story): readonly (readonly [string, readonly string[]])[] {
+  return undone.map(({ lines, above }, index) => {
+    const which = lines.length === 1 ? "this line" : "these lines";
+    const start = index === 0 ? "If this means that the write was rightly undone, put" : "Also put";
+    return [`${start} ${which} above ${above}:`, lines];
+  });
 }
 
 const optional = (kind: StoryLine["kind"], text?: string | false): StoryLine[] =>
@@ -54,14 +69,19 @@ export function findingLines(story: Story): readonly StoryLine[] {
         "quote",
         !read.isWhole && read.usualReply && `for another write: ${read.usualReply}`,
       ),
+      ...(read.differences ?? []).flatMap((text) => optional("prose", text)),
     ]),
   ];
 }
 
-/** The remedy, and the `@allow` line. */
+/** The remedy, and the lines that would accept the finding. */
 export function adviceLines(story: Story): readonly StoryLine[] {
   return [
     { kind: "prose", text: story.remedy },
+    ...undoneTexts(story).flatMap(([text, lines]) => [
+      ...optional("prose", text),
+      ...lines.flatMap((line) => optional("quote", line)),
+    ]),
     ...optional("prose", allowText(story)),
     ...optional("quote", story.allow?.line),
   ];

@@ -147,6 +147,9 @@ function warningsOf(document: VerdictDocument): readonly Fact[] {
     ...document.checks.flatMap(({ code, why }) =>
       optional("allowed", code === "allowed" ? why : undefined, "unknown"),
     ),
+    ...document.checks.flatMap(({ code, why }) =>
+      optional("warning", code === "refused-for-good" ? why : undefined, "unknown"),
+    ),
     ...(system?.warnings ?? [])
       .filter((text) => !document.stories?.some(({ remedy }) => remedy === text))
       .flatMap((text) => optional("warning", text, "unknown")),

@@ -19,7 +19,9 @@ const files = unpacked("0.1.0");
 
 await t.test("the record re-checks to the same verdict and figures", async (t) => {
   const folder = t.testdir(files);
-  const { verdict, recovery, operations, lost, divergence } = JSON.parse(String(files["verdict.json"]));
+  const { verdict, recovery, operations, lost, divergence } = JSON.parse(
+    String(files["verdict.json"]),
+  ) as Record<string, unknown>;
   const { out } = await commandHere(folder, "check", ".", "--json");
   const again = JSON.parse(out) as { stored: { differences: string[] } };
   t.hasStrict(again, { verdict, recovery, operations, lost, divergence });

@@ -12,7 +12,11 @@ import { unpacked } from "./fixtures.ts";
 const run = unpacked("65bed451/run");
 
 await t.test("the run re-checks to the same verdict and figures", async (t) => {
-  const { schema: _, checks: _worded, ...stored } = JSON.parse(String(run["verdict.json"]));
+  const {
+    schema: _,
+    checks: _worded,
+    ...stored
+  } = JSON.parse(String(run["verdict.json"])) as Record<string, unknown>;
   const { status, out, err } = await commandHere(t.testdir(run), "check", ".", "--json");
   t.equal(status, 0, err);
   t.hasStrict(JSON.parse(out), { ...stored, stored: { isSame: true } });
@@ -33,7 +37,7 @@ await t.test("the summary serves as a baseline", async (t) => {
 await t.test("the sweep gives the released answer and curves", async (t) => {
   const { "limits.json": printed, ...sweep } = unpacked("65bed451/sweep");
   const { status, out } = await commandHere(t.testdir(sweep), "limits", "--from", ".", "--json");
-  const { answer, curves, dr } = JSON.parse(String(printed));
+  const { answer, curves, dr } = JSON.parse(String(printed)) as Record<string, unknown>;
   t.equal(status, 0);
   t.hasStrict(JSON.parse(out), { answer, curves, dr });
 });

@@ -24,7 +24,7 @@ await t.test("the run re-checks to the same verdict and figures", async (t) => {
 await t.test("report and trace show the run", async (t) => {
   const dir = t.testdir(run);
   t.match(await commandHere(dir, "report", ".", "--output", "run.html"), { status: 0 });
-  t.match(readFileSync(join(dir, "run.html"), "utf8"), />200 ms<.*196\.5 ± 10/s);
+  t.match(readFileSync(join(dir, "run.html"), "utf8"), />197 ms<\/dd><dd>± 10 ms/);
   t.match(await commandHere(dir, "trace", "."), { status: 0, out: /kill-host/ });
 });
 

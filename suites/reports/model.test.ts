@@ -252,7 +252,12 @@ await t.test("checks, stages and figures that reports do not know are shown by n
     ...RELEASED.verdict,
     system: { name: "mine", figures: { leaderChanges: 2 } },
     checks: [
-      { name: "balance", verdict: "pass", code: "violated-as-expected", why: "violated as expected: 5 missing" },
+      {
+        name: "balance",
+        verdict: "pass",
+        code: "violated-as-expected",
+        why: "violated as expected: 5 missing",
+      },
       { name: "my-order", verdict: "pass", why: "sorted" },
     ],
     notJudged: [{ name: "refunds", why: "none ran" }],

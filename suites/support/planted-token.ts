@@ -57,7 +57,7 @@ export function startPlanted(t: Test, line: string, path = "items"): Running & {
 ### write\nPOST ${url}\n\n### read\nGET ${url}\n`,
   });
   const running = faultline(`${line} --workload ./requests.http --out results`, cwd);
-  t.teardown(running.stop);
+  t.teardown(() => running.stop());
   return { ...running, out: join(cwd, "results") };
 }
 

@@ -5,6 +5,7 @@ import { describeEndedLogins } from "../../../harness/check/requests/logins.ts";
 import type { Operation } from "../../../harness/check/shared/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -41,8 +42,12 @@ export function checkSystem(
     check: { name, verdict: "pass", why: "" } as const,
     findings: checkers.system(record),
   }));
-  if (figures === null) return { checks: [...ofGuest, check] };
-  if (figures.findings === undefined) return { checks: ofGuest };
+  const ignored = eventsNamed(events, "requests-ignored")
+    .slice(-1)
+    .flatMap(({ why }) => why ?? []);
+  const onlyIgnored = ignored.length > 0 && { system: { name, warnings: ignored } };
+  if (figures === null) return { checks: [...ofGuest, check], ...onlyIgnored };
+  if (figures.findings === undefined) return { checks: ofGuest, ...onlyIgnored };
   const { checks, unavailableByDesign = [], ...facts } = figures.findings;
   const own = checks.filter((check) => !isUnfinished || checkers.safetyChecks.includes(check.name));
   const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
@@ -51,8 +56,8 @@ export function checkSystem(
   const hasTally = setup.isRandomOnServer && plan.steps.length > 0;
   const added = [...(hasTally ? [tally] : []), ...omittedLimitNotes(plan)];
   const notes = added.length > 0 ? { notes: [...added, ...(facts.notes ?? [])] } : {};
-  const logins = describeEndedLogins(operations, events);
-  const warnings = logins.length > 0 ? { warnings: [...logins, ...(facts.warnings ?? [])] } : {};
+  const ofFile = [...ignored, ...describeEndedLogins(operations, events)];
+  const warnings = ofFile.length > 0 ? { warnings: [...ofFile, ...(facts.warnings ?? [])] } : {};
   return {
     checks: [...ofGuest, ...own],
     system: withApplication({ name, ...facts, ...notes, ...warnings }, evidence),

@@ -14,9 +14,8 @@ export function latestBatchIn(out: string): RunSummary | null {
   const link = join(out, "runs", "latest");
   const lastRun = existsSync(link) ? basename(realpathSync(link)) : "";
   const lastStart = startedAtOf(lastRun) ?? "";
-  // Earlier releases stored no date.
-  const isCurrent = ({ date = "", runs }: RunSummary): boolean =>
-    date >= lastStart || runs.some(({ record }) => basename(record) === lastRun);
+  const isCurrent = ({ date, runs }: RunSummary): boolean =>
+    (date ?? "") >= lastStart || runs.some(({ record }) => basename(record) === lastRun);
   const newest = readdirSync(out)
     .filter((name) => name === summaryFileName(null) || SHARD_FILE.test(name))
     .map((name) => readIntactSummary(join(out, name)))

@@ -1,14 +1,15 @@
 /** The writes of a request file that are lost, half done or doubled, each with the fault that hit it. */
 import type { RunEvent } from "../../record/types.ts";
 import { promisedOf } from "../requests/allowances.ts";
-import { isMiss } from "../requests/readings.ts";
+import { isDoubled, isMiss } from "../requests/readings.ts";
+import type { TracedWrite, WriteTable } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
-import type { TracedWrite } from "./fates.ts";
-import { ageMsAt, endedAtOf, failureTimesOf, type Hit, hitFinder } from "./loss-age.ts";
+import { exposureOf, failureTimesOf, type Hit, hitFinder } from "./loss-age.ts";
+import { stuckWritesOf } from "./retries.ts";
 
 export interface Case {
-  /** The check that it concerns. A write may have a case for `duplicates` and for one other. */
-  readonly check: "durability" | "atomicity" | "duplicates";
+  /** The check that it concerns. A write may have several cases. */
+  readonly check: "durability" | "atomicity" | "duplicates" | "retries";
   readonly write: TracedWrite;
   /** The first fault after its first attempt, if there was one. */
   readonly hit: Hit | undefined;
@@ -18,17 +19,16 @@ export interface Case {
 }
 
 export function casesOf(
-  writes: readonly TracedWrite[],
+  table: WriteTable,
   operations: readonly Operation[],
   events: readonly RunEvent[],
 ): readonly Case[] {
   const hitAfter = hitFinder(events, failureTimesOf(operations));
-  return writes.flatMap((write) => {
+  const stuck = new Set(stuckWritesOf(table));
+  return table.writes.flatMap((write) => {
     const { attempts, readings, fate, isAcknowledged } = write;
     const hit = hitAfter(attempts[0]?.invokedAt ?? 0);
-    // A retry that is acknowledged makes the promise again.
-    const promise = attempts.find(({ end }) => end.kind === "ok") ?? attempts[0];
-    const ageMs = promise && ageMsAt(hitAfter(promise.invokedAt), endedAtOf(promise));
+    const { ageMs } = exposureOf(attempts, hitAfter);
     const cases: Case[] = [];
     if (fate === "lost" || fate === "half-done") {
       const isAllowed = !promisedOf(readings, ageMs).some(isMiss);
@@ -40,9 +40,10 @@ export function casesOf(
         isAllowed,
       });
     }
-    const surplus = readings.filter(({ showing }) => showing === "more");
+    const surplus = readings.filter(isDoubled);
     const isAllowed = surplus.every(({ read }) => read.allows?.duplicates);
     if (surplus.length > 0) cases.push({ check: "duplicates", write, hit, ageMs, isAllowed });
+    if (stuck.has(write)) cases.push({ check: "retries", write, hit, ageMs, isAllowed: false });
     return cases;
   });
 }

@@ -4,29 +4,29 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult } from "../../record/types.ts";
-import { isFailure, meets, USUAL_STATUS, unmetBy } from "../requests/showing.ts";
+import { isFailure, isServed, meets, USUAL_STATUS, unmetBy } from "../requests/answers.ts";
 
 const name = "consistency";
-/** These concern the request, and not what it asks for. */
-const REFUSALS: readonly unknown[] = [401, 403, 408, 419, 429, 440];
 
 /** Whether the reply shows that the invariant does not hold, and is no mere failure of the read. */
-export function breaksInvariant(read: ReadDescription): boolean {
-  const { atRest } = read.controls ?? {};
-  if (atRest === undefined || meets(atRest)) return false;
-  const { status, hasErrors, found = [] } = atRest;
-  if (status === null || REFUSALS.includes(status) || (status >= 300 && status < 400)) return false;
-  if ((status < 300 && !hasErrors) || found.some((value) => value !== "null")) return true;
-  // A listing that fails may have grown too long, which the check `reads` decides.
-  return read.by !== "listing" && read.expects?.[0] !== USUAL_STATUS && status < 502;
+export function breaksInvariant({ by, expects, controls }: ReadDescription): boolean {
+  const [atRest] = controls.atRest;
+  if (atRest === undefined || meets(atRest) || atRest.status === null) return false;
+  if (isServed(atRest) || atRest.found?.some(({ value, isBroken }) => isBroken && value !== null))
+    return true;
+  // Where the status is the invariant, it must not be that of an outage or of an ended login.
+  const isOwnStatus = by !== "listing" && expects[0] !== USUAL_STATUS;
+  return isOwnStatus && controls.newWrite.length > 0 && atRest.isLoggedOut !== true;
 }
 
 /** Undefined for a read that states no invariant. */
 function invariantVerdictOf(read: ReadDescription): CheckResult["verdict"] | undefined {
-  const { atRest, newWrite } = read.controls ?? {};
+  const [atRest] = read.controls.atRest;
   if (atRest === undefined) return undefined;
   if (meets(atRest)) return "pass";
-  const failsBesideWrites = read.by !== "listing" && newWrite && atRest.status && isFailure(atRest);
+  // A listing that fails may have grown too long, which the check `reads` decides.
+  const takesWrites = read.by !== "listing" && read.controls.newWrite.length > 0;
+  const failsBesideWrites = takesWrites && atRest.status !== null && isFailure(atRest);
   return breaksInvariant(read) || failsBesideWrites ? "fail" : "unknown";
 }
 
@@ -34,7 +34,7 @@ function invariantVerdictOf(read: ReadDescription): CheckResult["verdict"] | und
 export function checkConsistency(reads: readonly ReadDescription[]): readonly CheckResult[] {
   for (const verdict of ["fail", "unknown"] as const) {
     const read = reads.find((it) => invariantVerdictOf(it) === verdict);
-    const answer = read?.controls?.atRest;
+    const [answer] = read?.controls.atRest ?? [];
     if (read === undefined || answer === undefined) continue;
     const rules = unmetBy(answer, read).join(" and ");
     const what = breaksInvariant(read) ? "no longer holds" : "could not be read";
@@ -43,7 +43,7 @@ export function checkConsistency(reads: readonly ReadDescription[]): readonly Ch
   }
   const held = reads
     .filter((read) => invariantVerdictOf(read) === "pass")
-    .map(({ name: read, expects = [] }) => {
+    .map(({ name: read, expects }) => {
       const rules = expects.filter((text) => text !== USUAL_STATUS);
       return `${rules.join(" and ")} holds in "${read}"`;
     });

@@ -3,18 +3,18 @@
  * hides a lost write, so only lists and keys written once are checked (read-back.ts).
  */
 
-import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { formatDuration } from "../../support/input/duration.ts";
 import { allowedLossMsOf, promisedOf } from "../requests/allowances.ts";
-import { isMiss, isUnanswered, type Reading } from "../requests/readings.ts";
+import { isMiss, type Reading } from "../requests/readings.ts";
+import { describeOddities } from "../requests/wording.ts";
 import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { commonestFirst, partitionPoint } from "../shared/stats.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
-import { ageMsAt, type Hit, hitFinder } from "./loss-age.ts";
-import { type AcknowledgedWrite, checkWrites, errorsIn } from "./read-back.ts";
+import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
+import { type AcknowledgedWrite, checkWrites, unansweredIn } from "./read-back.ts";
 
 export interface DurabilityFigures {
   readonly check: CheckResult;
@@ -50,18 +50,20 @@ export function durabilityOf(
   const checked = writes.filter(isChecked).length;
   const lost = writes.filter((write) => write.outcome.kind === "lost");
   const hitAfter = hitFinder(events, writes[0]?.failures ?? []);
-  const hitOf: HitOf = (write) => hitAfter(write.operation.invokedAt);
+  const attemptsOf = ({ traced, operation }: AcknowledgedWrite): readonly Operation[] =>
+    traced?.attempts ?? [operation];
+  const hitOf: HitOf = (write) => exposureOf(attemptsOf(write), hitAfter).hit;
   const ageOf = (write: AcknowledgedWrite): number | undefined =>
-    ageMsAt(hitOf(write), write.ackedAt);
+    exposureOf(attemptsOf(write), hitAfter).ageMs;
   const promised = (write: AcknowledgedWrite): readonly Reading[] | undefined =>
-    write.readings && promisedOf(write.readings, ageOf(write));
+    write.traced && promisedOf(write.traced.readings, ageOf(write));
   const broken = lost.filter((write) => promised(write)?.some(isMiss) ?? true);
   const unanswered = writes.flatMap((write) => unansweredOf(write, promised(write)));
   const oldestMs = oldestOf(lost, hitOf, events);
-  const reads = writes
-    .find(({ readings = [] }) => readings.length > 0)
-    ?.readings?.map(({ read }) => read);
-  const kept = writes.find(({ outcome }) => outcome.kind === "kept")?.outcome;
+  const traced = writes.flatMap((write) => write.traced ?? []);
+  const reads = traced
+    .find(({ readings }) => readings.length > 0)
+    ?.readings.map(({ read }) => read);
   const accepted =
     writes.filter((write) => write.outcome.kind === "unanswered").length - unanswered.length;
   const check = summarize({
@@ -70,7 +72,7 @@ export function durabilityOf(
     lost: broken,
     unanswered,
     oldestMs: oldestOf(broken, hitOf, events),
-    reads: kept?.kind === "kept" ? kept.by : undefined,
+    kept: reads && `${describeReads(reads)}${describeOddities(traced)}`,
   });
   const limitMs = allowedLossMsOf(reads ?? []);
   const ages =
@@ -124,14 +126,8 @@ function unansweredOf(
   promised: readonly Reading[] | undefined,
 ): readonly AcknowledgedWrite[] {
   if (promised === undefined) return write.outcome.kind === "unanswered" ? [write] : [];
-  if (promised.some(isMiss) || !promised.some(isUnanswered) || write.outcome.kind === "unchecked")
-    return [];
-  return [
-    {
-      ...write,
-      outcome: { kind: "unanswered", errors: errorsIn(promised, write.readings?.length ?? 0) },
-    },
-  ];
+  const outcome = unansweredIn(promised, write.traced?.readings.length ?? 0);
+  return outcome === undefined || promised.some(isMiss) ? [] : [{ ...write, outcome }];
 }
 
 /** @param ages of the checked writes that a fault came after */
@@ -161,7 +157,8 @@ function summarize(found: {
   readonly lost: readonly AcknowledgedWrite[];
   readonly unanswered: readonly AcknowledgedWrite[];
   readonly oldestMs: number | null;
-  readonly reads: readonly ReadDescription[] | undefined;
+  /** For a request file: completes "none missing". */
+  readonly kept: string | undefined;
 }): CheckResult {
   const name = "durability";
   const share = `${grouped(found.checked)} of ${counted(found.acknowledged, "acknowledged write")}`;
@@ -187,9 +184,9 @@ function summarize(found: {
   if (found.acknowledged === 0) {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
   }
-  const unreadable = errorsOf(found.unanswered).find((error) => error.startsWith(UNREADABLE));
-  if (unreadable !== undefined) {
-    const why = `${coverage}: ${unreadable.slice(UNREADABLE.length)}`;
+  for (const { outcome } of found.unanswered) {
+    if (outcome.kind !== "unanswered" || outcome.doubt === undefined) continue;
+    const why = `${coverage}: ${outcome.doubt}`;
     return { name, verdict: "unknown", code: "writes-unreadable", why };
   }
   if (failures !== "") return { name, verdict: "unknown", why: `${coverage}${failures}` };
@@ -201,21 +198,15 @@ function summarize(found: {
   const rest = found.acknowledged - found.checked;
   const why =
     rest === 0
-      ? `${coverage}: none missing ${found.reads ? describeReads(found.reads) : "or changed"}`
+      ? `${coverage}: none missing ${found.kept ?? "or changed"}`
       : `${kept}; ${grouped(rest)} others cannot be checked: overwritten, deleted or not read`;
   return { name, verdict: "pass", why };
 }
 
 /** A pass covers only what the reads of a request file look at. */
 function describeReads(reads: readonly ReadDescription[]): string {
-  const used = reads
-    .filter(({ isLeftOut, by }) => !isLeftOut && by !== "invariant")
-    .map(({ name }) => name);
-  const leftOut = reads
-    .filter(({ isLeftOut }) => isLeftOut)
-    .map(({ name, at }) => `; "${name}" (${at}) was left out, since it failed before any fault`);
-  const which = used.length === 1 ? "the one read" : "the reads";
-  return `from ${which} ${quotedNames(used)}${leftOut.join("")}`;
+  const which = reads.length === 1 ? "the one read" : "the reads";
+  return `from ${which} ${quotedNames(reads.map(({ name }) => name))}`;
 }
 
 /** Names the reads that miss the first write, and any that miss others. */

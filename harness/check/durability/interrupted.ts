@@ -1,12 +1,14 @@
 /** Lists, for each fault, the writes that it interrupted and what became of them. */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { sentAtOf } from "../clients/held-slots.ts";
-import type { Fate } from "../requests/readings.ts";
+import type { Fate } from "../requests/comparison.ts";
+import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import { type FaultInstant, faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
-import { type TracedWrite, traceWrites } from "./fates.ts";
+import { keyWritesOf } from "./key-writes.ts";
 
-export interface InterruptedWrite extends Pick<TracedWrite, "id" | "shownBy" | "missedBy"> {
+export interface InterruptedWrite {
+  readonly id: string;
   /** The attempt that was interrupted. */
   readonly op: number;
   readonly fate: Fate;
@@ -46,10 +48,10 @@ export function interruptedWrites(
 ): readonly Interruption[] {
   const spans = faultSpansOf(events);
   const interruptions = spans.map(({ fault }) => ({ fault, writes: [] as InterruptedWrite[] }));
-  for (const write of traceWrites(operations)) {
-    const { id, fate, shownBy, missedBy } = write;
+  for (const write of tableOf(operations)?.writes ?? keyWritesOf(operations)) {
+    const { id, fate } = write;
     for (const [index, op] of interruptionsOf(write, spans))
-      interruptions[index]?.writes.push({ op, id, fate, shownBy, missedBy });
+      interruptions[index]?.writes.push({ op, id, fate });
   }
   return interruptions;
 }
@@ -64,7 +66,7 @@ export function describeFaultOf(write: TracedWrite, spans: readonly FaultSpan[])
 
 /** The operation that each fault interrupted, by the fault's index. */
 function interruptionsOf(
-  { attempts, fate }: TracedWrite,
+  { attempts, fate }: Pick<TracedWrite, "attempts" | "fate">,
   spans: readonly FaultSpan[],
 ): ReadonlyMap<number, number> {
   const found = new Map<number, number>();

@@ -62,8 +62,25 @@ export function hitFinder(
 }
 
 /** Undefined without a hit. 0 for a write that ended after its fault began. */
-export function ageMsAt(hit: Hit | undefined, endedAt: Micros): number | undefined {
+function ageMsAt(hit: Hit | undefined, endedAt: Micros): number | undefined {
   return hit && Math.max(0, hit.span.from - endedAt) / 1_000;
+}
+
+/**
+ * The fault that may have damaged a write, and the write's age then. The age runs from its
+ * acknowledgement. A write that a fault interrupted has age 0 at that fault, whenever its retry was
+ * acknowledged.
+ */
+export function exposureOf(
+  attempts: readonly Operation[],
+  hitAfter: ReturnType<typeof hitFinder>,
+): { readonly hit: Hit | undefined; readonly ageMs: number | undefined } {
+  const interrupted = attempts.find(
+    (it) => it.end.kind !== "ok" && ageMsAt(hitAfter(it.invokedAt), endedAtOf(it)) === 0,
+  );
+  const attempt = interrupted ?? attempts.find(({ end }) => end.kind === "ok") ?? attempts[0];
+  const hit = attempt && hitAfter(attempt.invokedAt);
+  return { hit, ageMs: attempt && ageMsAt(hit, endedAtOf(attempt)) };
 }
 
 /** When its client saw an attempt end, or gave it up. */

@@ -1,24 +1,15 @@
 /** Decides whether each acknowledged write was still present at its last read-back. */
-import { DESTROYED, NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
-import type { ReadDescription } from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import { isStalled } from "../requests/read-state.ts";
-import {
-  finalReadsIn,
-  idOf,
-  isMiss,
-  isUnanswered,
-  type Reading,
-  readsOf,
-} from "../requests/readings.ts";
-import { unmetBy } from "../requests/showing.ts";
+import { errorOf, isMiss, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
+import { describeMiss } from "../requests/wording.ts";
+import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { failureTimesOf } from "./loss-age.ts";
 
 export type WriteOutcome =
-  /** `by`: the reads of a request file that were asked. */
-  | { readonly kind: "kept"; readonly by?: readonly ReadDescription[] }
+  | { readonly kind: "kept" }
   | {
       readonly kind: "lost";
       /** End of the read that showed the loss. */
@@ -31,8 +22,8 @@ export type WriteOutcome =
       /** `found` is the error with which its read keeps failing. */
       readonly isDestroyed?: true;
     }
-  /** Every read-back failed or got no reply. */
-  | { readonly kind: "unanswered"; readonly errors: readonly string[] }
+  /** Every read-back failed or got no reply, or `doubt` says why its reply may be wrong. */
+  | { readonly kind: "unanswered"; readonly errors: readonly string[]; readonly doubt?: string }
   /** It was not read back, or another write may have replaced it. */
   | { readonly kind: "unchecked" };
 
@@ -40,8 +31,8 @@ export interface AcknowledgedWrite {
   readonly operation: Operation;
   readonly ackedAt: Micros;
   readonly outcome: WriteOutcome;
-  /** What each read of a request file shows of it. Absent in a record before 0.12.0. */
-  readonly readings?: readonly Reading[] | undefined;
+  /** For a request file: its attempts, and what each read shows of it. */
+  readonly traced?: TracedWrite;
   /** When the other writes of its history failed. All writes share this list. */
   readonly failures?: readonly Micros[];
 }
@@ -53,36 +44,29 @@ export interface AcknowledgedWrite {
  * wrong-type error counts as an answer.
  */
 export function checkWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
+  const failures = failureTimesOf(operations);
+  const table = tableOf(operations);
+  if (table !== undefined)
+    return table.writes.flatMap((traced) => {
+      const operation = traced.attempts.find(({ end }) => end.kind === "ok");
+      if (operation?.end.kind !== "ok") return [];
+      const outcome = outcomeOfReadings(traced.readings, table.operation.invokedAt);
+      return { operation, ackedAt: operation.end.at, outcome, failures, traced };
+    });
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);
-  const finalReads = finalReadsIn(operations);
-  const hasStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
-  const by = readsOf(operations);
-  const kept: WriteOutcome = by.length === 0 ? KEPT : { kind: "kept", by };
-  const failures = failureTimesOf(operations);
   const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
     if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
     const use = keys.get(key);
     const isChecked = use !== undefined && (f === "append" || use.writes <= 1);
-    const readings = finalReads?.readingsOf(idOf(operation), ACKNOWLEDGED);
-    let outcome = UNCHECKED;
-    if (isChecked && readings !== undefined) outcome = outcomeOfReadings(readings, operation, use);
-    else if (isChecked) outcome = outcomeOf(operation, end.at, use);
-    if (hasStalled && outcome.kind === "lost") outcome = { ...outcome, isStalled: true };
-    const more = { failures, ...(readings && { readings }) };
-    checked.push({
-      operation,
-      ackedAt: end.at,
-      outcome: outcome === KEPT ? kept : outcome,
-      ...more,
-    });
+    const outcome = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
+    checked.push({ operation, ackedAt: end.at, outcome, failures });
   }
   return checked;
 }
 
-const ACKNOWLEDGED = { isAcknowledged: true, isRetried: false };
 const KEPT: WriteOutcome = { kind: "kept" };
 const UNCHECKED: WriteOutcome = { kind: "unchecked" };
 
@@ -113,45 +97,36 @@ function isWrite({ f }: Operation): boolean {
 }
 
 /** One read that misses the write decides, even if another gave no answer. */
-function outcomeOfReadings(
-  readings: readonly Reading[],
-  write: Operation,
-  use: KeyUse,
-): WriteOutcome {
-  const [read] = use.reads;
-  if (read === undefined || readings.length === 0) return UNCHECKED;
+function outcomeOfReadings(readings: readonly Reading[], seenAt: Micros): WriteOutcome {
+  if (readings.length === 0) return UNCHECKED;
   const misses = readings.filter(isMiss);
-  const miss = misses.find(({ showing }) => showing !== "destroyed") ?? misses[0];
-  if (miss === undefined) {
-    const errors = errorsIn(readings, readings.length);
-    return errors.length === 0 ? KEPT : { kind: "unanswered", errors };
-  }
+  const miss = misses.find(({ isDestroyed }) => !isDestroyed) ?? misses[0];
+  if (miss === undefined) return unansweredIn(readings, readings.length) ?? KEPT;
   return {
     kind: "lost",
-    seenAt: read.invokedAt,
-    found: describeMiss(miss, write),
-    ...(readings.length > 1 && { missedBy: misses.map(({ read: { name } }) => name) }),
-    ...(isStalled(miss.read) && { isStalled: true }),
-    ...(miss.showing === "destroyed" && { isDestroyed: true }),
+    seenAt,
+    found: describeMiss(miss),
+    ...(readings.length > 1 && { missedBy: namesIn(misses) }),
+    ...(isStalled(miss.comparison) && { isStalled: true }),
+    ...(miss.isDestroyed && { isDestroyed: true }),
   };
 }
 
-/** @param asked how many reads were asked for the write */
-export function errorsIn(readings: readonly Reading[], asked: number): readonly string[] {
-  return readings.filter(isUnanswered).map(({ read, showing, error }) => {
-    const code = showing === "unreadable" ? UNREADABLE : "";
-    return `${code}${asked > 1 ? `${read.name}: ` : ""}${error}`;
-  });
-}
-
-function describeMiss({ read, showing, answer, error }: Reading, write: Operation): string {
-  if (showing === "destroyed") return JSON.stringify(error);
-  if (showing === "absent" || answer === undefined) {
-    if (answer?.holds[0] === false && Number(answer.status) < 300) return "it undone";
-    return write.f === "append" ? `a list without id ${write.value}` : "nothing";
-  }
-  const unmet = unmetBy(answer, read);
-  return unmet.length === 0 ? "only a part" : `a reply that breaks @expect ${unmet.join(" and ")}`;
+/**
+ * Undefined if each of these reads gave an answer.
+ * @param asked how many reads were asked for the write
+ */
+export function unansweredIn(
+  readings: readonly Reading[],
+  asked: number,
+): WriteOutcome | undefined {
+  const unanswered = readings.filter(isUnanswered);
+  if (unanswered.length === 0) return undefined;
+  const describe = (reading: Reading): string =>
+    `${asked > 1 ? `${reading.read.name}: ` : ""}${errorOf(reading)}`;
+  const doubted = unanswered.find(({ doubt }) => doubt !== undefined);
+  const errors = unanswered.map(describe);
+  return { kind: "unanswered", errors, ...(doubted && { doubt: describe(doubted) }) };
 }
 
 /** This error prefix proves that the key has a value of another type. Others prove nothing. */
@@ -171,13 +146,7 @@ function outcomeOf(write: Operation, ackedAt: Micros, use: KeyUse): WriteOutcome
     if (end.kind !== "ok") errors.push(end.error ?? "no reply");
     if (last !== null && at < last.at) continue;
     if (end.kind === "ok") last = { at, outcome: compare(write, read, at) };
-    else if (end.kind === "fail" && end.error.startsWith(DESTROYED)) {
-      const found = JSON.stringify(end.error.slice(DESTROYED.length));
-      last = {
-        at,
-        outcome: { kind: "lost", seenAt: at, found, isDestroyed: true, ...missesOf(read) },
-      };
-    } else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
+    else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
       const outcome = { kind: "lost", seenAt: at, found: "another type of value" } as const;
       last = { at, outcome: isOfOneType ? outcome : UNCHECKED };
     }
@@ -204,17 +173,11 @@ function compare(write: Operation, read: Operation, seenAt: Micros): WriteOutcom
     const members = MEMBERS.get(read) ?? new Set(elements);
     MEMBERS.set(read, members);
     if (members.has(write.value ?? "")) return KEPT;
-    const value = write.role === "probe" || read.details ? `id ${write.value}` : "it";
+    const value = write.role === "probe" ? `id ${write.value}` : "it";
     return { kind: "lost", seenAt, found: `a list of ${elements.length} without ${value}` };
   }
   const found = registerValue(read);
   if (found === write.value) return KEPT;
   const what = found === null ? "nothing" : JSON.stringify(found);
-  return { kind: "lost", seenAt, found: what, ...missesOf(read) };
-}
-
-function missesOf({ details }: Operation): { readonly missedBy?: readonly string[] } {
-  const shown = Object.entries(details?.shown ?? {});
-  if (shown.length < 2) return {};
-  return { missedBy: shown.flatMap(([name, count]) => (count === 0 ? name : [])) };
+  return { kind: "lost", seenAt, found: what };
 }

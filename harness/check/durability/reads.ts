@@ -3,29 +3,23 @@
  * request file. Downtime is measured with writes, and durability cannot tell whether writes behind
  * a failing read are lost, so neither fails such a run.
  */
-import { FAILING_READ_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
-import { readsOf } from "../requests/readings.ts";
-import { isFailure } from "../requests/showing.ts";
-import type { Operation } from "../shared/operations.ts";
+import { isFailure } from "../requests/answers.ts";
+import { errorOf, isUnanswered } from "../requests/readings.ts";
+import type { TracedWrite } from "../requests/writes.ts";
 import { counted } from "../shared/wording.ts";
-import type { TracedWrite } from "./fates.ts";
 import { faultSpansOf } from "./interrupted.ts";
 
 const name = "reads";
 
 /** Empty unless a read kept failing. The durability check accounts for reads that work. */
 export function checkReads(
-  operations: readonly Operation[],
+  reads: readonly ReadDescription[],
   writes: readonly TracedWrite[],
   events: readonly RunEvent[],
 ): readonly CheckResult[] {
-  const reads = readsOf(operations);
-  const results = [
-    ...reads.flatMap((read) => checkRead(read, writes, events, reads.length > 1)),
-    ...operations.flatMap((operation) => ofReleasedRecord(operation, events)),
-  ];
+  const results = reads.flatMap((read) => checkRead(read, writes, events, reads.length > 1));
   const worst = results.find(({ verdict }) => verdict === "fail") ?? results[0];
   return worst === undefined ? [] : [worst];
 }
@@ -36,19 +30,16 @@ function checkRead(
   events: readonly RunEvent[],
   isNamed: boolean,
 ): readonly CheckResult[] {
-  const { newWrite, failedBetween, onCopy } = read.controls ?? {};
+  const { failedBetween, onCopy } = read.notes;
   // If writes fail too, the probe has measured the outage.
-  if (newWrite === undefined) return [];
+  if (read.controls.newWrite.length === 0) return [];
   const failed = writes
     .filter(({ isAcknowledged }) => isAcknowledged)
-    .flatMap(({ readings }) => readings.filter((it) => it.read === read && it.showing === "error"))
-    .filter(
-      ({ answer }) =>
-        answer !== undefined && isFailure(answer) && !answer.isLikeAbsent && !answer.doubt,
-    );
+    .flatMap(({ readings }) => readings.filter((it) => it.read === read && isUnanswered(it)))
+    .filter(({ answer, doubt }) => isFailure(answer) && doubt === undefined);
   if (failed[0] === undefined) return [];
   const which = `${isNamed ? `${read.name}: ` : ""}writes succeed, but the read of ${counted(failed.length, "acknowledged write")}`;
-  const seen = `${which} still fails after the wait (--workload-option drainMs): ${JSON.stringify(failed[0].error)}`;
+  const seen = `${which} still fails after the wait (--workload-option drainMs): ${JSON.stringify(errorOf(failed[0]))}`;
   if (read.by !== "listing")
     return [{ name, verdict: "fail", why: `${seen}. It worked before the faults` }];
   if (failedBetween !== undefined) return [ofWatchedListing(seen, failedBetween, events)];
@@ -58,18 +49,6 @@ function checkRead(
     ];
   const why = `${seen}. The listing may have grown too long (${onCopy?.error}). Read by id to decide`;
   return [{ name, verdict: "unknown", why }];
-}
-
-/** Before 0.12.0, the client recorded its conclusion as a read of a special key. */
-function ofReleasedRecord(
-  { key, end, details }: Operation,
-  events: readonly RunEvent[],
-): readonly CheckResult[] {
-  if (key !== FAILING_READ_KEY || end.kind !== "fail") return [];
-  if (!end.error.startsWith(UNREADABLE)) return [{ name, verdict: "fail", why: end.error }];
-  const seen = end.error.slice(UNREADABLE.length);
-  if (details?.failedBetween === undefined) return [{ name, verdict: "unknown", why: seen }];
-  return [ofWatchedListing(seen, details.failedBetween, events)];
 }
 
 /** A listing that the load has made too long stops working at some write, and not at a fault. */

@@ -1,34 +1,38 @@
 /** The checks that a request file adds to `durability`. */
 import type { CheckResult, RunEvent } from "../../record/types.ts";
-import { isUnanswered, readsOf } from "../requests/readings.ts";
+import { isUnanswered } from "../requests/readings.ts";
+import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
+import { notJudged } from "../verdict.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
 import { type Case, casesOf } from "./cases.ts";
 import { checkConsistency } from "./consistency.ts";
 import { checkDuplicates } from "./duplicates.ts";
-import { type TracedWrite, traceWrites } from "./fates.ts";
 import { faultSpansOf } from "./interrupted.ts";
 import { checkReads } from "./reads.ts";
+import { checkRetries } from "./retries.ts";
 
 /** Empty unless the reads show some, or show that there are none. */
 export function halfDoneIn(operations: readonly Operation[]): { readonly halfDoneWrites?: number } {
-  const reads = readsOf(operations);
-  if (reads.length === 0) return {};
-  const open = traceWrites(operations).filter(({ isAcknowledged }) => !isAcknowledged);
+  const { writes = [], comparisons = [] } = tableOf(operations) ?? {};
+  const open = writes.filter(({ isAcknowledged }) => !isAcknowledged);
   const halfDoneWrites = open.filter(({ fate }) => fate === "half-done").length;
   const isUnread = open.some(({ readings }) => readings.some(isUnanswered));
-  return halfDoneWrites === 0 && (isUnread || !canShowHalfDone(reads)) ? {} : { halfDoneWrites };
+  const isKnown = halfDoneWrites > 0 || (!isUnread && canShowHalfDone(comparisons));
+  return isKnown ? { halfDoneWrites } : {};
 }
 
 export function checkRequestFile(
   operations: readonly Operation[],
   events: readonly RunEvent[],
 ): readonly CheckResult[] {
-  const writes = traceWrites(operations);
-  const reads = readsOf(operations);
+  const table = tableOf(operations);
+  if (table === undefined) return [notJudged("duplicates", "no write was read back")];
+  const { writes, comparisons } = table;
+  const reads = comparisons.map(({ read }) => read);
   const faults = faultSpansOf(events);
-  const cases = reads.some(({ allows }) => allows) ? casesOf(writes, operations, events) : [];
+  const cases = reads.some(({ allows }) => allows) ? casesOf(table, operations, events) : [];
   /** Runs a check on the writes that no `@allow` accepts, and counts the others in its result. */
   const ofPromised = (
     name: Case["check"],
@@ -45,13 +49,11 @@ export function checkRequestFile(
     const why = result.isSkipped ? accepted : `${accepted}; the other ${result.why}`;
     return { name, verdict: "pass", code: "allowed", why };
   };
-  const atomicity = ofPromised("atomicity", "half-done write", (some) =>
-    checkAtomicity(some, reads, faults),
-  );
   return [
-    ...checkReads(operations, writes, events),
-    ...(reads.length === 0 ? [] : [atomicity]),
+    ...checkReads(reads, writes, events),
+    ofPromised("atomicity", "half-done write", (some) => checkAtomicity(some, comparisons, faults)),
     ...checkConsistency(reads),
-    ofPromised("duplicates", "doubled write", (some) => checkDuplicates(some, reads, faults)),
+    ofPromised("duplicates", "doubled write", (some) => checkDuplicates(some, table, faults)),
+    ...checkRetries(table, faults),
   ];
 }

@@ -11,7 +11,7 @@ import { checkDurability } from "../durability/durability.ts";
 import { checkRequestFile } from "../durability/request-file.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
 import { allowedLossMsOf } from "../requests/allowances.ts";
-import { finalReadsIn, readsOf } from "../requests/readings.ts";
+import { readsOf } from "../requests/writes.ts";
 import { type AnyOperation, countOperations, isKeyValue } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
 import type { IsolationLevel } from "../transactions/anomalies.ts";
@@ -84,8 +84,8 @@ function checkKeys(
     throw new UsageError("@allow loss needs the times of the faults", "Check the run's folder.");
   const isOfRequestFile = readsOf(operations).length > 0;
   return [
-    // A request file reads only at the end, and its raw answers decide.
-    ...(finalReadsIn(operations) === undefined ? [checkOrder(history, options)] : []),
+    // A request file reads only at the end, and its replies decide.
+    ...(isOfRequestFile ? [] : [checkOrder(history, options)]),
     ...(hasReadBack ? [checkDurability(operations, []).check] : []),
     ...(isOfRequestFile ? checkRequestFile(operations, []).filter((it) => !it.isSkipped) : []),
     ...(other === undefined ? [] : [{ name: "completeness", verdict: "unknown", why } as const]),

@@ -2,7 +2,6 @@
 import { execa } from "execa";
 import { eventsNamed, type FieldsOf } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { hideSecrets } from "../../support/secrets.ts";
 import { commonestFirst } from "../shared/stats.ts";
 import type { FsckOptions } from "./e2fsck.ts";
 
@@ -55,7 +54,7 @@ export async function blocksOfVolumes(
       volume.isOfServer ||
       ((await ask(image, [`ls -p "${path}"`])).match(/^\/[1-9]/gm) ?? []).length > 2;
     const [busiest] = volume.isLayer ? commonestFirst(written.filter(isInside).map(pathOf)) : [];
-    const file = busiest && { file: hideSecrets(busiest[0].slice(path.length)) };
+    const file = busiest && { file: busiest[0].slice(path.length) };
     if (isUsed) found.push({ ...volume, ...file, blocks: [...inodes.keys()].filter(isInside) });
   }
   return found;

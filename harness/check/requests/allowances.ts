@@ -3,8 +3,8 @@
  * promise. A write's age runs from its acknowledgement to the fault that hit it.
  */
 import type { ReadDescription } from "../../record/request-details.ts";
+import { isServed } from "./answers.ts";
 import type { Reading } from "./readings.ts";
-import { keepsEarlierRequests, showsRemoval } from "./showing.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 export const WRITE_BACK_MS = 40_000;
@@ -17,9 +17,17 @@ function covers(limitMs: number | undefined, ageMs: number | undefined): boolean
   return limitMs !== undefined && ageMs !== undefined && ageMs <= limitMs;
 }
 
-export function isWhollyAbsent({ read, showing, answer }: Reading): boolean {
-  if (showing !== "absent") return false;
-  return answer === undefined || answer.isReused === true || !keepsEarlierRequests(answer, read);
+/**
+ * False if a reply that counts as absent still has what the earlier requests of the write stored.
+ * For a removal, that is the state before the write.
+ */
+export function isWhollyAbsent({ read, comparison, fate, answer }: Reading): boolean {
+  if (fate !== "absent") return false;
+  const { proof, controls } = read;
+  if (answer.isReused || answer.isUndone || comparison.showsRemoval || !isServed(answer))
+    return true;
+  if (read.by === "listing") return answer.values.length === 0;
+  return comparison.resemblesAny(answer, [...proof.unwritten, ...controls.unwritten]);
 }
 
 /** The readings to which the promise still applies, for a write of this age. */
@@ -32,11 +40,9 @@ export function promisedOf(
   const isGone = (reading: Reading): boolean =>
     covers(reading.read.allows?.wholeLossMs, ageMs) &&
     (isWhollyAbsent(reading) ||
-      reading.answer?.isReused === true ||
-      (showsRemoval(reading.read) && reading.showing === "whole"));
-  return promised.some(({ showing }) => showing === "absent") && promised.every(isGone)
-    ? []
-    : promised;
+      reading.answer.isReused === true ||
+      (reading.comparison.showsRemoval && reading.fate === "whole"));
+  return promised.some(({ fate }) => fate === "absent") && promised.every(isGone) ? [] : promised;
 }
 
 /** Older writes are held to the promise in every read. Undefined if the file allows no loss. */

@@ -4,44 +4,49 @@
  * writes, and may have a size limit.
  */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import { showingOf, showsWrite } from "./showing.ts";
+import { showsWrite } from "./answers.ts";
+import type { Comparison } from "./comparison.ts";
 
 const ADVICE = "ask for a larger page, or read by id";
 
 export function showsNewWrite(read: ReadDescription): boolean {
-  const answer = read.controls?.newWrite;
-  return answer !== undefined && showsWrite(answer, read);
+  return read.controls.newWrite.some((answer) => showsWrite(answer, read));
 }
 
-/** The application acknowledges writes that no longer appear. A queue may still hold them. */
-export function isStalled(read: ReadDescription): boolean {
-  const answer = read.controls?.newWrite;
-  return answer !== undefined && !showsNewWrite(read) && showingOf(answer, read, true) !== "error";
+/** The application acknowledges writes that no longer become whole. A queue may still hold them. */
+export function isStalled(comparison: Comparison): boolean {
+  const { read } = comparison;
+  const isMissed = (answer: ReadAnswer): boolean =>
+    ["absent", "half-done"].includes(comparison.findingOf(answer).fate);
+  const shown = read.controls.fresh.filter((answer) => showsWrite(answer, read));
+  return showsNewWrite(read)
+    ? shown.length > 0 && shown.every(isMissed)
+    : read.controls.newWrite.some(isMissed);
 }
 
-/**
- * Why the read may miss a write that is stored. Undefined if nothing suggests that.
- * @param answers its answers for the writes of the run
- */
-export function blindnessOf(
-  read: ReadDescription,
-  answers: readonly ReadAnswer[],
-): string | undefined {
-  const { gaveUpMs, size, newWrite = [], afterLogin } = read.controls ?? {};
+/** Why the read may miss a write that is stored. Undefined if nothing suggests that. */
+export function whyMissesAreDoubted(comparison: Comparison): string | undefined {
+  const { read } = comparison;
+  const { gaveUpMs, size } = read.notes;
+  const { newWrite, afterLogin, fresh, young } = read.controls;
   if (gaveUpMs !== undefined)
     return `writes were still appearing after ${gaveUpMs / 1_000} s: raise --workload-option drainMs, or lower --rate`;
   const limit = sizeLimitOf(read);
   if (limit !== undefined) return limit;
   const hasTrace = (answer: ReadAnswer): boolean =>
-    !["absent", "error"].includes(showingOf(answer, read, true));
-  const isEmpty = (size?.entries ?? 0) === 0 && ![answers, newWrite].flat().some(hasTrace);
+    !["absent", "unread"].includes(comparison.findingOf(answer).fate);
+  const isEmpty =
+    (size?.entries ?? 0) === 0 && ![...newWrite, ...Object.values(read.answers)].some(hasTrace);
   if (isEmpty) return "the read finds nothing, not even a write made after the faults";
-  if (afterLogin === undefined || showsWrite(afterLogin, read)) return undefined;
+  const isAbsent = (answer: ReadAnswer): boolean => comparison.findingOf(answer).fate === "absent";
+  if (fresh.length > 0 && fresh.every(isAbsent) && young.some((it) => showsWrite(it, read)))
+    return "the read shows a new write only for a while, even without a fault. Let the writes outlast the run";
+  if (afterLogin.every((answer) => showsWrite(answer, read))) return undefined;
   return "the login expired, and a new login does not see the writes of the one before";
 }
 
 function sizeLimitOf(read: ReadDescription): string | undefined {
-  const { size, hasDisplaced, onCopy } = read.controls ?? {};
+  const { size, hasDisplaced, onCopy } = read.notes;
   if (size === undefined) return undefined;
   const full = `the listing has a size limit of ${size.rows} rows: ${ADVICE}`;
   if (hasDisplaced) return full;
@@ -54,11 +59,12 @@ function sizeLimitOf(read: ReadDescription): string | undefined {
  * Why the read may call a write whole that is not. A reply without the id proves something only
  * while that for an absent write differs. A login page would pass, and so would any 404 for a deletion.
  */
-export function credulityOf(read: ReadDescription): string | undefined {
-  const { proof, controls: { unwritten, cut } = {} } = read;
-  const [whole] = proof?.whole ?? [];
-  if (proof === undefined || whole === undefined) return undefined;
-  const now = { ...proof, ...(unwritten && { unwritten }), ...(cut && { cut }) };
-  if (showsWrite(whole, { ...read, proof: now })) return undefined;
+export function whyFindsAreDoubted(read: ReadDescription): string | undefined {
+  const { proof, controls } = read;
+  const [whole] = proof.whole;
+  const unwritten = controls.unwritten.length > 0 ? controls.unwritten : proof.unwritten;
+  const cut = controls.cut.length > 0 ? controls.cut : proof.cut;
+  if (whole === undefined || showsWrite(whole, { ...read, proof: { ...proof, unwritten, cut } }))
+    return undefined;
   return "the read now replies the same for a write that was never made";
 }

@@ -1,174 +1,110 @@
-/**
- * Turns the answers that a request file's reads gave at the end of a run into readings: what each
- * read shows of each write. Every check of those writes starts here.
- */
+/** A reading is what one read of a request file shows of one write, if the read can be trusted. */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import type { Operation } from "../shared/operations.ts";
-import { counted } from "../shared/wording.ts";
-import { blindnessOf, credulityOf, showsNewWrite } from "./read-state.ts";
-import { isEarly, isFailure, meets, type Showing, showingOf, wholeRangeOf } from "./showing.ts";
+import { meets, mentionsIn } from "./answers.ts";
+import { Comparison, type Fate, type Finding } from "./comparison.ts";
+import { showsNewWrite, whyFindsAreDoubted, whyMissesAreDoubted } from "./read-state.ts";
 
-export interface Reading {
+export interface Reading extends Finding {
   readonly read: ReadDescription;
-  /**
-   * `destroyed`: the read keeps failing for this write, although it shows a newer one.
-   * `unreadable`: its reply may be wrong, for the reason in `error`.
-   */
-  readonly showing: Showing | "destroyed" | "unreadable";
-  /** How many whole writes its count amounts to. Absent if the read cannot count this write. */
-  readonly copies?: number | undefined;
-  /** Why a count that is whole may still be that of two copies. */
-  readonly doubt?: string | undefined;
-  readonly error?: string | undefined;
-  /** Absent in a record before 0.12.0. */
-  readonly answer?: ReadAnswer;
-}
-
-export type Fate =
-  /** Acknowledged, perhaps after a retry, and no read misses it. */
-  | "acknowledged"
-  /** Not acknowledged, and every read that could be asked shows it. */
-  | "whole"
-  /** Not acknowledged, and no read shows it. */
-  | "absent"
-  /** One read shows it and another does not, or one shows neither all of it nor nothing. */
-  | "half-done"
-  | "doubled"
-  /** Acknowledged, and no read shows it. */
-  | "lost"
-  /** A write of several requests, whose last one may not have arrived. */
-  | "cut"
-  /** Not acknowledged, and a read gave no answer, or none could be asked. */
-  | "unread";
-
-export type Answers = Readonly<Record<string, ReadAnswer>>;
-
-/** How the write was sent. */
-export interface Sending {
-  readonly isAcknowledged: boolean;
-  readonly isRetried: boolean;
+  readonly comparison: Comparison;
+  readonly answer: ReadAnswer;
+  /** For `unread`: why its reply may be wrong. Absent if the read has failed. */
+  readonly doubt?: string;
+  /** For `half-done`: the read keeps failing for this write, although it shows a newer one. */
+  readonly isDestroyed?: true;
 }
 
 const REUSED =
   "a later write got the same address, and the reply has no id that tells them apart. Put {{id}} into the address or the reply";
 
-export class FinalReads {
-  readonly reads: readonly ReadDescription[];
-  readonly #answers: ReadonlyMap<string, Answers>;
-  readonly #blindness = new Map<ReadDescription, string | undefined>();
+/** The readings of one read, after the faults. */
+export class FinalRead {
+  readonly comparison: Comparison;
+  readonly #missDoubt: string | undefined;
+  readonly #findDoubt: string | undefined;
 
-  /** @param answers by the write's id */
-  constructor(reads: readonly ReadDescription[], answers: ReadonlyMap<string, Answers>) {
-    this.reads = reads;
-    this.#answers = answers;
-    for (const read of reads) {
-      const own = [...answers.values()].flatMap((all) => all[read.name] ?? []);
-      this.#blindness.set(read, blindnessOf(read, own));
-    }
+  constructor(read: ReadDescription) {
+    this.comparison = new Comparison(read);
+    this.#missDoubt = whyMissesAreDoubted(this.comparison);
+    this.#findDoubt = whyFindsAreDoubted(read);
   }
 
-  /** One for each read that was asked. */
-  readingsOf(id: string, sending: Sending): readonly Reading[] {
-    return this.reads.flatMap((read) => {
-      const answer = this.#answers.get(id)?.[read.name];
-      return answer === undefined ? [] : { read, answer, ...this.#judge(answer, read, sending) };
-    });
-  }
-
-  #judge(answer: ReadAnswer, read: ReadDescription, sending: Sending): Omit<Reading, "read"> {
-    const showing = showingOf(answer, read, sending.isAcknowledged);
-    if (showing === "error") {
-      const isDestroyed = hasDestroyed(answer, read, sending);
-      return { showing: isDestroyed ? "destroyed" : "error", error: answer.error };
-    }
+  /** Empty if the read was not asked for the write. */
+  readingOf(id: string, isAcknowledged: boolean): readonly Reading[] {
+    const { comparison } = this;
+    const { read } = comparison;
+    const answer = read.answers[id];
+    if (answer === undefined) return [];
+    const reading = readingBy(comparison, answer);
+    if (reading.fate === "unread") return [this.#ofFailure(reading, isAcknowledged)];
+    const isShown = isThere(reading);
     // Its address has gone to another write, so the reply is about that one.
-    const isShown = isThere({ showing });
-    if (answer.isReused && !(isShown && sending.isAcknowledged)) return { showing: "absent" };
-    const error =
-      (isShown ? credulityOf(read) : (this.#blindness.get(read) ?? answer.doubt)) ??
-      (isShown && answer.isReused ? REUSED : undefined) ??
-      ((showing === "more" && !read.allows?.duplicates) || showing === "part"
-        ? variationOf(answer, read)
-        : undefined);
-    if (error !== undefined) return { showing: "unreadable", error };
-    return isShown ? { showing, ...copiesOf(answer, showing, read, sending) } : { showing };
+    const isOfAnother = answer.isReused === true && mentionsIn(answer) === 0;
+    if (isOfAnother && !(isShown && isAcknowledged))
+      return [{ ...reading, fate: "absent", damage: [] }];
+    const ofFind = this.#findDoubt ?? (isOfAnother ? REUSED : undefined);
+    const doubt = isShown ? ofFind : (this.#missDoubt ?? answer.doubt);
+    return [doubt === undefined ? reading : { ...reading, fate: "unread", doubt }];
+  }
+
+  /** A read without any reply may only be slow, and a listing fails for all writes at once. */
+  #ofFailure(reading: Reading, isAcknowledged: boolean): Reading {
+    const { read, answer } = reading;
+    const { status, doubt } = answer;
+    if (doubt !== undefined) return { ...reading, doubt };
+    if (status === null || read.by === "listing" || !showsNewWrite(read)) return reading;
+    const isAlike = (other: ReadAnswer): boolean => other.status === status && !meets(other);
+    if (read.controls.fresh.some(isAlike))
+      return { ...reading, doubt: `some new writes get status ${status} too, without a fault` };
+    const absent = [...read.proof.unwritten, ...read.proof.cut, ...read.controls.unwritten];
+    // An interrupted write may be absent, for which some applications fail in changing words.
+    const mayBeAbsent = !isAcknowledged && absent.some(isAlike);
+    return mayBeAbsent ? reading : { ...reading, fate: "half-done", isDestroyed: true };
   }
 }
 
-/** Undefined for any other workload, and for a record before 0.12.0. */
-export function finalReadsIn(operations: readonly Operation[]): FinalReads | undefined {
-  const reads = readsOf(operations);
-  if (!reads.some(({ proof }) => proof !== undefined)) return undefined;
-  const answers = operations.flatMap(({ details }) => Object.entries(details?.answers ?? {}));
-  return new FinalReads(reads, new Map(answers));
+/** Takes the reply at its word. */
+export function readingBy(comparison: Comparison, answer: ReadAnswer): Reading {
+  return { read: comparison.read, comparison, answer, ...comparison.findingOf(answer) };
 }
 
-/** The `{{id}}` of a write. */
-export function idOf({ f, key, value }: Operation): string {
-  return f === "append" ? (value ?? "") : key;
+export function isThere({ fate }: Finding): boolean {
+  return fate === "whole" || fate === "doubled";
 }
 
-/** The reads of a request file. Empty for any other workload, and for a record before 0.11.0. */
-export function readsOf(operations: readonly Operation[]): readonly ReadDescription[] {
-  return operations.find(({ details }) => details?.reads !== undefined)?.details?.reads ?? [];
+export function isMiss({ fate }: Finding): boolean {
+  return fate === "absent" || fate === "half-done";
 }
 
-/** A read without any reply may only be slow, and a 4xx may be the fault of the request. */
-function hasDestroyed(answer: ReadAnswer, read: ReadDescription, sending: Sending): boolean {
-  if (read.by === "listing" || answer.status === null || !isFailure(answer)) return false;
-  // An interrupted write may be absent, for which some applications fail in changing words.
-  const absent = [read.proof?.unwritten ?? [], read.proof?.cut ?? []].flat();
-  return showsNewWrite(read) && (sending.isAcknowledged || !absent.some(isFailure));
+export function isUnanswered({ fate }: Finding): boolean {
+  return fate === "unread";
 }
 
-/** A count is no fault's doing if some new writes get it too. It may not be if all writes have it now. */
-function variationOf(answer: ReadAnswer, read: ReadDescription): string | undefined {
-  const { undisturbed = [], proven = [] } = read.controls ?? {};
-  const isAlike = (other: ReadAnswer): boolean =>
-    meets(other) && other.count === answer.count && other.isEmpty === answer.isEmpty;
-  if (!meets(answer) || !undisturbed.some(isAlike)) return undefined;
-  const isMixed = undisturbed.some((other) => showingOf(other, read, true) === "whole");
-  const hasChangedAll = proven.length > 0 && proven.every(isAlike);
-  if (!isMixed && !hasChangedAll) return undefined;
-  return `its reply has the id ${counted(answer.count, "time")}, unlike those of the proof, but so do some that no fault has hit. Let the read show the same for every write`;
+export function isDoubled({ fate }: Finding): boolean {
+  return fate === "doubled";
 }
 
-function copiesOf(
-  { count, status }: ReadAnswer,
-  showing: Showing,
-  read: ReadDescription,
-  { isRetried }: Sending,
-): Pick<Reading, "copies" | "doubt"> {
-  const { least, most } = wholeRangeOf(read);
-  if (showing === "more") return { copies: Math.max(2, Math.ceil(count / Math.max(1, most))) };
-  // The second copy of a retried write gets another reply, and so another address.
-  if (least === 0 || Number(status) >= 300 || read.by === "reply") return {};
-  if (!Number.isFinite(most)) return {};
-  if (!isRetried || count < 2 * least) return { copies: 1 };
-  const doubt = `"${read.name}" has its id ${count} times, and that of a whole write ${least} to ${most} times`;
-  return { copies: 1, doubt };
+export function errorOf({ doubt, answer }: Reading): string {
+  return doubt ?? answer.error ?? `status ${answer.status}`;
 }
 
-/** Whether the readings prove that the last request of the write has reached the application. */
-function hasArrived(readings: readonly Reading[]): boolean {
-  const traces = ["whole", "more", "part", "destroyed"];
-  return readings.some(({ read, showing }) => traces.includes(showing) && !isEarly(read));
+export function namesIn(readings: readonly Reading[]): readonly string[] {
+  return readings.map(({ read }) => read.name);
 }
 
-export function isThere({ showing }: Pick<Reading, "showing">): boolean {
-  return showing === "whole" || showing === "more";
-}
-
-export function isUnanswered({ showing }: Pick<Reading, "showing">): boolean {
-  return showing === "error" || showing === "unreadable";
+/** Whether the read has some of the write. */
+export function hasTrace(reading: Reading): boolean {
+  return isThere(reading) || (reading.fate === "half-done" && reading.isDestroyed !== true);
 }
 
 /** What became of a write that was sent in full. */
 export function fateOf(readings: readonly Reading[], isAcknowledged: boolean): Fate {
-  const isDue = isAcknowledged || hasArrived(readings);
-  const isBegun = readings.some((it) => isThere(it) || it.showing === "part");
+  const provesArrival = (reading: Reading): boolean =>
+    (isThere(reading) || reading.fate === "half-done") && !reading.comparison.isEarly;
+  const isDue = isAcknowledged || readings.some(provesArrival);
+  const isBegun = readings.some(hasTrace);
   if (isDue && readings.some(isMiss)) return isBegun || !isAcknowledged ? "half-done" : "lost";
-  if (readings.some(({ showing }) => showing === "more")) return "doubled";
+  if (readings.some(isDoubled)) return "doubled";
   if (isAcknowledged) return "acknowledged";
   if (readings.length === 0 || readings.some(isUnanswered)) return "unread";
   // Without a reply, a last request that left no trace may never have arrived.
@@ -176,6 +112,13 @@ export function fateOf(readings: readonly Reading[], isAcknowledged: boolean): F
   return "absent";
 }
 
-export function isMiss({ showing }: Pick<Reading, "showing">): boolean {
-  return showing === "absent" || showing === "part" || showing === "destroyed";
+/** Equal for writes of which the reads show the same part. */
+export function patternOf(readings: readonly Reading[]): string {
+  return JSON.stringify(
+    readings.map(({ read, fate, answer, damage }) => [
+      read.name,
+      fate,
+      fate === "half-done" && [answer.holds, damage.map(({ path }) => path)],
+    ]),
+  );
 }

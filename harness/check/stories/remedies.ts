@@ -5,9 +5,9 @@ import type { Case } from "../durability/cases.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import { type FilesFinding, hasDamagedFile } from "../native/lost-files.ts";
 import { allowLineFor, isWhollyAbsent } from "../requests/allowances.ts";
+import { meets, showsWrite } from "../requests/answers.ts";
 import { isStalled } from "../requests/read-state.ts";
-import { isMiss, isThere } from "../requests/readings.ts";
-import { meets } from "../requests/showing.ts";
+import { isDoubled, isMiss, isThere, type Reading } from "../requests/readings.ts";
 import { type SurvivorFinding, survivorRemedyOf } from "./survivors.ts";
 
 export const INVARIANT_REMEDY =
@@ -23,6 +23,25 @@ function isExplainedBy(
   return check === "durability" || hasDamagedFile(files, { id, from, to });
 }
 
+/** The read misses this write, and also one that it has shown before the faults. */
+function hasForgotten({ fate, read, comparison }: Reading): boolean {
+  const isAbsent = (answer: Reading["answer"]): boolean =>
+    comparison.findingOf(answer).fate === "absent";
+  return fate === "absent" && !comparison.showsRemoval && read.controls.proven.some(isAbsent);
+}
+
+function forgetfulRemedyOf({ name, service }: ReadDescription): string {
+  const evidence = `Before the faults, "${name}" showed writes that it no longer shows`;
+  if (service === undefined)
+    return `${evidence}, so the store behind it has lost them. Keep its data in a volume, and commit each write before the reply.`;
+  return `${evidence}, so ${service} or its store has lost them. Keep its data in a volume. If it only catches what the application sends, such as mail, leave it outside the guest.`;
+}
+
+/** The reply shows a state in which the write's work has stopped. */
+function isUnfinished({ fate, answer, damage }: Reading): boolean {
+  return fate === "half-done" && (!meets(answer) || damage.some(({ kind }) => kind === "stage"));
+}
+
 /** Only `files` is evidence of a missing sync, so no other remedy advises one. */
 export function remedyFor(
   { check, write }: Case,
@@ -30,25 +49,32 @@ export function remedyFor(
   survivor?: SurvivorFinding,
 ): string {
   const { readings } = write;
+  if (check === "retries")
+    return "Let a lock expire, or release the locks of interrupted writes when the application starts. A client can then complete its write.";
   if (check === "duplicates")
     return write.isRetried
       ? "Commit the request's key in the same transaction as its effects, and reply to a retry from that record."
       : "Work that a crash interrupts is repeated, so make it idempotent: give its effect a unique key, or commit it together with its mark as done.";
-  if (readings.some((it) => isMiss(it) && isStalled(it.read)))
-    return "A new write does not appear either, so check that the worker restarts, reconnects and takes over its old locks.";
-  if (files !== undefined && isExplainedBy(files, { check, write }))
-    return `${files.evidence} ${files.advice}`;
-  const breaksRule = readings.some(
-    ({ showing, answer }) => showing === "part" && answer && !meets(answer),
-  );
+  if (readings.some((it) => isMiss(it) && isStalled(it.comparison)))
+    return "A new write does not become whole either, so check that the worker restarts, reconnects and takes over its old locks.";
+  const forgetful = readings.find(hasForgotten);
+  const ofFiles =
+    files !== undefined && isExplainedBy(files, { check, write })
+      ? `${files.evidence} ${files.advice}`
+      : undefined;
+  // The service that takes the writes has its own remedy if the crash took its files.
+  if (forgetful !== undefined && (ofFiles === undefined || forgetful.read.service !== undefined))
+    return [forgetfulRemedyOf(forgetful.read), ofFiles ?? []].flat().join(" ");
+  if (ofFiles !== undefined) return ofFiles;
+  const breaksRule = readings.some(isUnfinished);
   if (check === "atomicity")
     return breaksRule
-      ? "Finish or undo interrupted writes when the application starts. If this state means that it was undone, let the @expect accept it."
+      ? "Finish or undo interrupted writes when the application starts."
       : "Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start.";
   if (survivor?.errors !== undefined) return survivorRemedyOf(survivor);
   if (breaksRule || readings.some(isThere))
     return "The write is stored, but its follow-up work is not. Commit that work, or a job for it, with the write, and take up unfinished jobs at the start.";
-  if (readings.some(({ showing }) => showing === "part"))
+  if (readings.some(({ fate }) => fate === "half-done"))
     return "Commit all parts of the write in one transaction, before the reply.";
   if (survivor !== undefined) return survivorRemedyOf(survivor);
   return "Reply only after the write is committed. The run does not show where it was lost, so look for a buffer or a queue in memory.";
@@ -60,8 +86,10 @@ export function allowFor(
   all: readonly Case[],
   reads: readonly ReadDescription[],
   files: FilesFinding | undefined,
+  isUndone: boolean,
 ): Story["allow"] {
   const { check } = example;
+  if (check === "retries") return undefined;
   const own = all.filter((it) => it.check === check);
   const placesOf = (cases: readonly Case[], isWrong = isMiss): readonly string[] =>
     reads
@@ -72,19 +100,22 @@ export function allowFor(
   if (check === "duplicates")
     return {
       line: "# @allow duplicates",
-      above: placesOf(own, ({ showing }) => showing === "more"),
+      above: placesOf(own, isDoubled),
     };
   // A half-done write is a bug of its own, unless it comes from the loss that users may accept.
   if (check === "atomicity" && !(files && isExplainedBy(files, example))) return undefined;
-  const missing = own.flatMap(({ write }) => write.readings.filter(isMiss).map(({ read }) => read));
-  const keepsOldWrites = ({ controls }: ReadDescription): boolean =>
-    controls?.proven?.some(meets) ?? true;
-  const isOfCrashes = missing.every((read) => keepsOldWrites(read) && !isStalled(read));
+  const missing = new Set(
+    own.flatMap(({ write }) => write.readings.filter(isMiss).map(({ comparison }) => comparison)),
+  );
+  const keepsOldWrites = (read: ReadDescription): boolean =>
+    read.controls.proven.length === 0 || read.controls.proven.some((it) => showsWrite(it, read));
+  const isOfCrashes = [...missing].every((it) => keepsOldWrites(it.read) && !isStalled(it));
   if (!isOfCrashes || own.some(({ ageMs }) => ageMs === undefined)) return undefined;
   const line = allowLineFor(own.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));
   // Linux writes each file back by itself, so the next crash may leave a part of such a write.
   const isInSeveralFiles = new Set(files?.files.map(({ path }) => path)).size > 1;
   const isWhole =
-    !isInSeveralFiles && own.every(({ write }) => write.readings.every(isWhollyAbsent));
+    !isInSeveralFiles &&
+    (isUndone || own.every(({ write }) => write.readings.every(isWhollyAbsent)));
   return line === undefined ? undefined : { line, above: isWhole ? ["the write"] : placesOf(own) };
 }

@@ -2,25 +2,29 @@
  * Tells the story of each check of a request file that failed: one write with its requests, its
  * time against the fault, what each read returned, and the usual remedy.
  */
-import type { ReadDescription } from "../../record/request-details.ts";
 import type { QuotedExchange, Story, StoryRead } from "../../record/story.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
-import { describeParts } from "../durability/atomicity.ts";
 import { type Case, casesOf } from "../durability/cases.ts";
 import { breaksInvariant } from "../durability/consistency.ts";
-import { traceWrites } from "../durability/fates.ts";
+import { copiesIn } from "../durability/duplicates.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { aimedValueOf, aimOf, describeAim } from "../native/aimed-crash.ts";
 import { filesFindingOf } from "../native/lost-files.ts";
-import { finalReadsIn, isMiss, isThere, type Reading } from "../requests/readings.ts";
-import { isDeletion, unmetBy } from "../requests/showing.ts";
+import { unmetBy } from "../requests/answers.ts";
+import type { Comparison } from "../requests/comparison.ts";
+import { errorOf, hasTrace, isDoubled, isMiss, type Reading } from "../requests/readings.ts";
+import { describeParts } from "../requests/wording.ts";
+import { tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted, grouped } from "../shared/wording.ts";
 import { logAround } from "./fault-logs.ts";
 import { allowFor, INVARIANT_REMEDY, remedyFor } from "./remedies.ts";
 import { survivorFindingOf } from "./survivors.ts";
+import { undoneLinesFor } from "./undone.ts";
 
+/** A story gives this many differences of each read. */
+const DIFFERENCES_MAX = 3;
 /** The page lists this many of the other writes. The history has them all. */
 const OTHERS_MAX = 20;
 
@@ -30,57 +34,60 @@ export function storiesOf(
   events: readonly RunEvent[],
   checks: readonly CheckResult[],
 ): readonly Story[] {
-  const reads = finalReadsIn(operations)?.reads;
+  const table = tableOf(operations);
   const failed = checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name);
-  if (reads === undefined || failed.length === 0) return [];
-  const cases = casesOf(traceWrites(operations), operations, events).filter((it) => !it.isAllowed);
-  const quoted = new Map(
-    operations.flatMap(({ details }) => Object.entries(details?.exchanges ?? {})),
-  );
+  if (table === undefined || failed.length === 0) return [];
+  const reads = table.comparisons.map(({ read }) => read);
+  const cases = casesOf(table, operations, events).filter((it) => !it.isAllowed);
+  const quoted = new Map(Object.entries(table.exchanges));
   const files = filesFindingOf(events, checkWrites(operations));
-  const ofWrites = (["durability", "atomicity", "duplicates"] as const).flatMap((check) => {
-    const own = failed.includes(check) ? cases.filter((it) => it.check === check) : [];
-    const told = own.filter(({ write }) => quoted.has(write.id));
-    const example = told.find((it) => isAimedAt(it, events)) ?? told[0] ?? own[0];
-    if (example === undefined) return [];
-    const { write, hit } = example;
-    const { sent = [], reads: asked = [] } = quoted.get(write.id) ?? {};
-    const others = own.filter((it) => it !== example);
-    const allow = allowFor(example, cases, reads, files);
-    const wrong = write.readings.find(check === "duplicates" ? isSurplus : isMiss);
-    const story: Story = {
-      check,
-      title: `Write ${write.id} ${stateOf(example)}`,
-      at: sent.at(-1)?.at ?? wrong?.read.at ?? "",
-      sent,
-      timing: timingOf(example) + aimSentenceOf(example, events),
-      reads: write.readings.map((reading) => readOf(reading, asked)),
-      remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
-      ...(allow && { allow }),
-      otherCount: others.length,
-      others: others.slice(0, OTHERS_MAX).map((it) => ({
-        id: it.write.id,
-        state: stateOf(it),
-        timing: timingOf(it),
-      })),
-      log: hit === undefined ? [] : logAround(hit.span, events),
-    };
-    return story;
-  });
-  const broken = reads.find(breaksInvariant);
-  return broken && failed.includes("consistency") ? [...ofWrites, ofInvariant(broken)] : ofWrites;
-}
-
-function isSurplus({ showing }: Reading): boolean {
-  return showing === "more";
+  const ofWrites = (["durability", "atomicity", "duplicates", "retries"] as const).flatMap(
+    (check) => {
+      const own = failed.includes(check) ? cases.filter((it) => it.check === check) : [];
+      const told = own.filter(({ write }) => quoted.has(write.id));
+      const example = told.find((it) => isAimedAt(it, events)) ?? told[0] ?? own[0];
+      if (example === undefined) return [];
+      const { write, hit } = example;
+      const { sent = [], reads: asked = [] } = quoted.get(write.id) ?? {};
+      const others = own.filter((it) => it !== example);
+      const isPartial = check === "durability" || check === "atomicity";
+      const undone = isPartial ? undoneLinesFor(write.readings) : undefined;
+      const allow = allowFor(example, cases, reads, files, undone !== undefined);
+      const wrong = write.readings.find(check === "duplicates" ? isDoubled : isMiss);
+      const story: Story = {
+        check,
+        title: `Write ${write.id} ${stateOf(example)}`,
+        at: sent.at(-1)?.at ?? wrong?.read.at ?? "",
+        sent,
+        timing: timingOf(example) + aimSentenceOf(example, events),
+        reads: write.readings.map((reading) => readOf(reading, asked)),
+        remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
+        ...(undone && { undone }),
+        ...(allow && { allow }),
+        otherCount: others.length,
+        others: others.slice(0, OTHERS_MAX).map((it) => ({
+          id: it.write.id,
+          state: stateOf(it),
+          timing: timingOf(it),
+        })),
+        log: hit === undefined ? [] : logAround(hit.span, events),
+      };
+      return story;
+    },
+  );
+  const broken = table.comparisons.filter(({ read }) => breaksInvariant(read)).slice(0, 1);
+  return [...ofWrites, ...(failed.includes("consistency") ? broken.flatMap(ofInvariant) : [])];
 }
 
 function stateOf({ check, write }: Case): string {
   if (check === "duplicates") return "is stored more than once";
-  if (check === "atomicity") return `is half done: it is ${describeParts(write)}`;
-  if (write.readings.some((it) => isThere(it) || it.showing === "part"))
-    return `was acknowledged, but is incomplete: it is ${describeParts(write)}`;
-  const isUndone = write.readings.some(({ read }) => isDeletion(read));
+  if (check === "retries") return "is not stored whole, and every retry of it fails";
+  if (check === "atomicity") return `is half done: it is ${describeParts(write.readings)}`;
+  if (write.readings.some(hasTrace))
+    return `was acknowledged, but is incomplete: it is ${describeParts(write.readings)}`;
+  const isUndone = write.readings.some(
+    ({ comparison, answer }) => comparison.showsRemoval || answer.isUndone,
+  );
   return `was acknowledged, and is ${isUndone ? "undone" : "lost"}`;
 }
 
@@ -116,43 +123,50 @@ function aimSentenceOf(example: Case, events: readonly RunEvent[]): string {
   return ` The crash came ${describeAim(aim)}.`;
 }
 
-function findingOf({ showing, read, answer, copies }: Reading): string {
-  if (showing === "more") return counted(copies ?? 2, "copy", "copies");
-  if (showing === "absent") return isDeletion(read) ? "undone" : "absent";
-  if (showing !== "part") return showing === "whole" ? "whole" : "no answer";
-  const unmet = answer === undefined ? [] : unmetBy(answer, read);
-  return unmet.length === 0 ? "only a part" : `breaks @expect ${unmet.join(" and ")}`;
+function findingOf(reading: Reading): string {
+  const { fate, read, comparison, answer, isDestroyed } = reading;
+  if (fate === "doubled") return counted(copiesIn(reading), "copy", "copies");
+  if (fate === "absent") return comparison.showsRemoval || answer.isUndone ? "undone" : "absent";
+  if (fate !== "half-done") return fate === "whole" ? "whole" : "no answer";
+  const unmet = unmetBy(answer, read);
+  if (unmet.length > 0) return `breaks @expect ${unmet.join(" and ")}`;
+  return isDestroyed ? "unreadable" : "only a part";
+}
+
+function sentenceOf(clause: string): string {
+  return `${clause.charAt(0).toUpperCase()}${clause.slice(1)}.`;
 }
 
 function readOf(reading: Reading, asked: readonly QuotedExchange[]): StoryRead {
-  const { read, answer, showing } = reading;
-  const { name, at, proof } = read;
-  const { request = "", reply = answer?.error ?? `${answer?.status}` } =
-    asked.find((exchange) => exchange.name === name) ?? {};
-  const usual = proof?.example && { usualReply: proof.example.reply };
+  const { name, at, notes } = reading.read;
+  const { request = "", reply = errorOf(reading) } = asked.find((it) => it.name === name) ?? {};
+  const differences = reading.damage
+    .slice(0, DIFFERENCES_MAX)
+    .map(({ found, usual }) => `${sentenceOf(found)} ${sentenceOf(usual)}`);
   return {
     name,
     at,
     request,
     reply,
     finding: findingOf(reading),
-    isWhole: showing === "whole",
-    ...usual,
+    isWhole: reading.fate === "whole",
+    ...(differences.length > 0 && { differences }),
+    ...(notes.example && { usualReply: notes.example.reply }),
   };
 }
 
-function ofInvariant(read: ReadDescription): Story {
-  const { atRest, exchange } = read.controls ?? {};
-  const reading: Reading = { read, showing: "part", ...(atRest && { answer: atRest }) };
-  return {
+function ofInvariant(comparison: Comparison): readonly Story[] {
+  const { read } = comparison;
+  const asked = read.notes.exchange === undefined ? [] : [read.notes.exchange];
+  return read.controls.atRest.map((answer) => ({
     check: "consistency",
     title: `The invariant of "${read.name}" held before the faults, and no longer does`,
     at: read.at,
     sent: [],
-    reads: [readOf(reading, exchange === undefined ? [] : [exchange])],
+    reads: [readOf({ read, comparison, answer, fate: "half-done", damage: [] }, asked)],
     remedy: INVARIANT_REMEDY,
     otherCount: 0,
     others: [],
     log: [],
-  };
+  }));
 }

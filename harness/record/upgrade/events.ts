@@ -70,7 +70,9 @@ export function eventsFromSchema1(events: readonly RunEvent[]): readonly RunEven
 function warningFor(event: RunEvent, events: readonly RunEvent[]): string | null {
   const name: string = event.what;
   if (name !== "guest-data" && name !== "files-lost") return null;
-  const alike = events.filter(({ what, volume }) => what === event.what && volume === event["volume"]);
+  const alike = events.filter(
+    ({ what, volume }) => what === event.what && volume === event["volume"],
+  );
   // Up to 0.9.0: the folders in which a compose service kept unmirrored data.
   if (name === "guest-data") {
     const folders = [...new Set(alike.flatMap(({ outside = [] }) => outside))].join(", ");

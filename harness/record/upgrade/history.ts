@@ -2,6 +2,7 @@
 import type { HistoryLine, StoredLine } from "../history-line.ts";
 import { type Parsed, parseStoredLine, withValidDetails } from "../parse.ts";
 import { HISTORY_SCHEMA, knownSchema } from "../schemas.ts";
+import { withRestatedRequests } from "./requests.ts";
 
 /**
  * Upgrades a whole history of schema 1, which every release up to 0.12.0 wrote, or one without a
@@ -9,7 +10,9 @@ import { HISTORY_SCHEMA, knownSchema } from "../schemas.ts";
  * has one line for each stored line, since messages and `trace` name lines by their numbers.
  */
 function fromSchema1(lines: readonly StoredLine[]): readonly StoredLine[] {
-  return lines.map((line) => (line.type === "header" ? { ...line, schema: HISTORY_SCHEMA } : line));
+  return withRestatedRequests(lines).map((line) =>
+    line.type === "header" ? { ...line, schema: HISTORY_SCHEMA } : line,
+  );
 }
 
 export class HistoryDoor {

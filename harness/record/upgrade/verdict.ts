@@ -15,15 +15,20 @@ const WORDING: readonly { code: CheckCode; name?: string; pattern: RegExp }[] = 
   { code: "rule-broken", name: "invariants", pattern: /^(.+?) at \d+\.\d{3} ms: / },
 ];
 
+/** The former name of `limits --with-dr`. */
+const OLD_DR_FLAG = /( limits\b.*?) --dr(?!\S)/;
+
 /** @throws HarnessError BAD_RECORD if a newer release wrote it */
 export function currentVerdict(stored: Fields, place: string): Fields {
   if (knownSchema(stored["schema"], VERDICT_SCHEMA, place) === VERDICT_SCHEMA) return stored;
+  const { replay } = stored;
   const unmeasured = { redundancyLosses: null, writeLatencyMs: null };
   return {
     conditions: null,
     falseFailovers: null,
     ...stored,
     schema: VERDICT_SCHEMA,
+    ...(typeof replay === "string" && { replay: replay.replace(OLD_DR_FLAG, "$1 --with-dr") }),
     checks: eachOf(stored["checks"], withCode),
     recovery: eachOf(stored["recovery"], (entry) => ({ ...unmeasured, ...entry })),
     lost: withDiscardedSide(stored["lost"], stored["splitBrain"]),

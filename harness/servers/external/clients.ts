@@ -261,9 +261,9 @@ export class ExternalClients {
         this.#isProbing = false;
         this.#endHistory();
       },
-      finish: (deadline, onProgress) => {
+      finish: (...args) => {
         this.#isProbing = false;
-        return load.finish(deadline, onProgress).finally(() => this.#endHistory());
+        return load.finish(...args).finally(() => this.#endHistory());
       },
     };
   }

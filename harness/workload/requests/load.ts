@@ -3,8 +3,8 @@
  * measure downtime. `prove` tests the file before any fault, `choose` and `endpoint` supply the
  * writes, and `readBack` looks for them at the end.
  *
- * The history holds key-value operations, so the built-in checkers apply: a `write` of the key
- * `<id>`, or an `append` if the file's only read is a listing, which returns all writes.
+ * The history holds a `write` of the key `<id>` for each attempt, and one operation with the replies
+ * of the reads.
  */
 import type { Micros } from "../../record/types.ts";
 import type { Clock, Endpoint } from "../../rig/connection.ts";
@@ -14,18 +14,18 @@ import type { WorkloadOptions } from "../contract.ts";
 import type { Choice, KeyValueChoice } from "../history/choice.ts";
 import type { Recorder, Slot } from "../history/recorder.ts";
 import { hasReached } from "../reach.ts";
+import { nextId } from "./ids.ts";
 import { firstWrite } from "./proof/first-write.ts";
 import { confirm, prove } from "./proof/proof.ts";
 import type { WithCopy } from "./read-back/capacity.ts";
 import { quoteExamples } from "./read-back/examples.ts";
 import { ReadBack } from "./read-back/final-reads.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
-import { recordAnswers } from "./read-back/recorded-reads.ts";
+import { recordOf, recordReadBack } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
 import { Suspects } from "./read-back/suspects.ts";
 import { Application, type Write } from "./sending/application.ts";
-import { nextId } from "./sending/ids.ts";
-import { READ_TIMEOUT_MS, type Reader } from "./sending/reader.ts";
+import { LAG_MS, READ_TIMEOUT_MS, type Reader } from "./sending/reader.ts";
 import type { SetupRecord } from "./sending/setup-record.ts";
 import { Writer } from "./sending/writer.ts";
 import type { RequestFile } from "./syntax/file.ts";
@@ -36,8 +36,6 @@ import type { Read } from "./syntax/request.ts";
  * and SQS, JetStream and Kafka after 30 to 45 s.
  */
 export const DRAIN_MS = 70_000;
-/** The same wait without a fault. Nothing is redelivered, and a wrong read should fail soon. */
-const LAG_MS = 10_000;
 /** Each write stores something, so it costs more than a request to a plain URL. */
 export const PERIOD_MS = 20;
 /** Bounds the memory of a load that only writes. */
@@ -49,8 +47,6 @@ export interface RequestSetting {
   readonly target: Endpoint;
   /** Gets the retries of checked writes. */
   readonly recorder?: Recorder;
-  /** Separates the listings of several VMs or sites. */
-  readonly prefix?: string;
   readonly options?: WorkloadOptions | undefined;
   readonly timeoutMs?: number | undefined;
   readonly probePeriodMs?: number | undefined;
@@ -81,8 +77,9 @@ export class RequestLoad {
   readonly #setting: RequestSetting;
   readonly #known: Known;
   readonly #reader: Reader;
+  /** Undefined unless the user has set it. */
+  readonly #givenDrainMs: number | undefined;
   readonly #drainMs: number;
-  readonly #listKey: string;
   readonly #writer: Writer;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
@@ -95,10 +92,11 @@ export class RequestLoad {
   /** Ends when no fresh copy of the system is running. */
   #copying: Promise<unknown> = Promise.resolve();
   #readyMs = 0;
+  #provedAtMs = 0;
   #isClosed = false;
 
   constructor(file: RequestFile, setting: RequestSetting) {
-    const { target, prefix = "", options, clock, recorder } = setting;
+    const { target, options, clock, recorder } = setting;
     const { earlierSetup, precedesRestart = false } = setting;
     const identity = target.deployment?.identity ?? this;
     const known = knownByDeployment.get(identity);
@@ -108,8 +106,9 @@ export class RequestLoad {
         ? known
         : { application: new Application(file, earlierSetup), isProven: false, precedesRestart };
     knownByDeployment.set(identity, this.#known);
-    this.#drainMs = Number(options?.["drainMs"] ?? DRAIN_MS);
-    this.#listKey = `${prefix}writes`;
+    const given = options?.["drainMs"];
+    this.#givenDrainMs = given === undefined ? undefined : Number(given);
+    this.#drainMs = this.#givenDrainMs ?? DRAIN_MS;
     this.#reader = this.#readerOf(this.#known.application, target);
     this.#writer = new Writer({
       reader: this.#reader,
@@ -135,10 +134,6 @@ export class RequestLoad {
     );
   }
 
-  get #isOneListing(): boolean {
-    return this.#reader.application.file.reads.length === 1 && this.#listings.length === 1;
-  }
-
   /**
    * Waits until a write is acknowledged. On a new deployment it also tests that the file's reads
    * find that write, and find no id that was never written.
@@ -159,6 +154,7 @@ export class RequestLoad {
       if (!this.#isClosed) throw error;
     }
     this.#renewalsBefore = known.application.renewals;
+    this.#provedAtMs = reader.now();
     // An emulated VM has no time to spare for more reads.
     if (onProgress !== undefined && warmsEmulator !== true)
       this.#suspects = new Suspects(this.#reader, this.#writer, onProgress);
@@ -174,6 +170,7 @@ export class RequestLoad {
   /** Call it when the baseline begins, and when the faults do. */
   phase(name: "calm" | "fault"): void {
     this.#suspects?.phase(name);
+    if (name === "fault") this.#writer.beginFaults();
   }
 
   /** The probe's next operation. */
@@ -188,7 +185,6 @@ export class RequestLoad {
 
   #choiceOf(id: number): KeyValueChoice {
     const value = String(id);
-    if (this.#isOneListing) return { f: "append", key: this.#listKey, value, role: "probe" };
     return { f: "write", key: value, value, role: "probe" };
   }
 
@@ -234,15 +230,25 @@ export class RequestLoad {
    * Looks for every write that may be stored, and waits up to `drainMs` for the application's queues
    * to deliver missing ones. Only the final answers are recorded, so an interrupted wait shows no
    * loss.
+   *
+   * @param lastFaultAt default: now
    */
-  async readBack(slot: Slot, onProgress: (line: string) => void = () => undefined): Promise<void> {
+  async readBack(
+    slot: Slot,
+    onProgress: (line: string) => void = () => undefined,
+    lastFaultAt: Micros = this.#setting.clock.now(),
+  ): Promise<void> {
     const { application } = this.#reader;
     if (application.file.reads.length === 0) return;
+    const loadMs = this.#reader.now() - this.#provedAtMs;
     await this.#writer.outlastLocks(onProgress);
-    const writes = [...this.#writer.acknowledged, ...this.#writer.open];
-    const readBack = new ReadBack(writes, {
+    const readBack = new ReadBack({
       reader: this.#reader,
+      writer: this.#writer,
       drainMs: this.#drainMs,
+      isDrainGiven: this.#givenDrainMs !== undefined,
+      lastFaultMs: lastFaultAt / 1_000,
+      loadMs,
       readyMs: this.#readyMs,
       renewalsBefore: this.#renewalsBefore,
       watches: this.#watches,
@@ -253,11 +259,15 @@ export class RequestLoad {
     await readBack.run();
     const { failuresMs } = this.#writer;
     const exchanges = await quoteExamples(readBack, this.#reader, failuresMs, this.#aimedIds);
-    const listKey = this.#isOneListing ? this.#listKey : undefined;
+    const retriedToEnd = this.#writer.open.flatMap(({ id, isRetried }) =>
+      isRetried ? `${id}` : [],
+    );
+    const recorded = recordOf(readBack, { exchanges, retriedToEnd });
+    this.#writer.close();
     // This writes too, so it comes after the reads.
     const hasEndedLogin = await this.#hasEndedLogin(renewals);
     if (!this.#isClosed)
-      recordAnswers(slot, readBack, writes, { listKey, exchanges, hasEndedLogin });
+      recordReadBack(slot, { readBack: recorded, ...(hasEndedLogin && { hasEndedLogin }) });
   }
 
   /** Whether any login that the load has replaced is still refused. */
@@ -296,7 +306,7 @@ export class RequestLoad {
       via,
       isEmulated: this.#setting.warmsEmulator === true,
       // A `drainMs` set by the user may mean a slow pipeline, so it also applies without a fault.
-      lagMs: this.#drainMs === DRAIN_MS ? LAG_MS : this.#drainMs,
+      lagMs: this.#givenDrainMs ?? LAG_MS,
       rate: 1_000 / (this.#setting.probePeriodMs ?? PERIOD_MS),
       now: () => clock.now() / 1_000,
       pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),

@@ -14,7 +14,10 @@ await t.test("a stack of 100 services starts", options, async (t) => {
     ...common,
     entrypoint: ["sh", "-ec", "grep -qw db /etc/hosts; exec sleep 3600"],
   };
-  const workers = Array.from({ length: 99 }, (_, index) => [`order-consumer-${index}`, worker]);
+  const workers = Array.from(
+    { length: 99 },
+    (_, index) => [`order-consumer-${index}`, worker] as const,
+  );
   const db = { ...common, volumes: ["db:/data"] };
   const file = { services: { db, ...Object.fromEntries(workers) }, volumes: { db: {} } };
   const stack = new ProtectedStack(

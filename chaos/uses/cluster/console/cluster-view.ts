@@ -109,7 +109,7 @@ function redundancyFact({ vms = [] }: ClusterStatus): Fact {
 
 export function activeFact({ vms = [] }: Pick<ClusterStatus, "vms">): Fact {
   const served = vms.filter(({ serving, active }) => serving && active !== null);
-  const hosts = [...new Set(served.map(({ active }) => active))].sort();
+  const hosts = [...new Set(served.flatMap(({ active }) => active ?? []))].sort();
   return {
     label: hosts.length > 1 ? "active hosts" : "active host",
     value: hosts.join(", ") || "none",

@@ -5,7 +5,7 @@ import type { MemberPort, PublishedPort } from "../../../docker/file/published.t
 
 /** Holds the controller's `Outline`, as JSON. */
 export const OUTLINE_VARIABLE = "FAULTLINE_SERVICE";
-/** Holds the hosts' `Manifest`, as JSON. In files of releases up to 0.12.0 it includes the members. */
+/** Holds the hosts' `Manifest`, as JSON. */
 export const MANIFEST_VARIABLE = "FAULTLINE_MANIFEST";
 
 /** Holds the manifest's member at this index. Linux limits one variable to 128 KiB. */

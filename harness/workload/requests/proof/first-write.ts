@@ -1,9 +1,9 @@
 /** Waits until an application serves the setup and the write of a `.http` request file. */
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../check/clients/rate-limit.ts";
 import { REACH_HINT, UNREACHED } from "../../reach.ts";
+import { nextId } from "../ids.ts";
 import { lacking } from "../sending/application.ts";
 import type { Exchange } from "../sending/exchange.ts";
-import { nextId } from "../sending/ids.ts";
 import { RETRY_MS, type Reader } from "../sending/reader.ts";
 import { isSuccess } from "../syntax/expectations.ts";
 import { refusal } from "./transcript.ts";

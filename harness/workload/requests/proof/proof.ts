@@ -3,19 +3,24 @@
  * succeed, and each read must tell it from an absent one, or state an invariant that holds. What
  * each read replied is the yardstick for its replies after the faults.
  */
-import { hasOwnRule, meets, USUAL_STATUS } from "../../../check/requests/showing.ts";
-import type { ReadDescription, ReadProof } from "../../../record/request-details.ts";
+import { hasOwnRule, meets, mentionsIn, USUAL_STATUS } from "../../../check/requests/answers.ts";
+import { Comparison } from "../../../check/requests/comparison.ts";
+import type { ReadAnswer } from "../../../record/request-details.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import type { Write } from "../sending/application.ts";
+import { idsIn, nextId } from "../ids.ts";
+import { lacking, type Write } from "../sending/application.ts";
+import { awaitShown, drain, type Wait } from "../sending/drain.ts";
 import type { Exchange } from "../sending/exchange.ts";
-import { canList, idsIn, nextId } from "../sending/ids.ts";
-import { awaitShown, drain, Inquiry, NO_WRITE, type Wait } from "../sending/inquiry.ts";
+import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import { allowLinesOf } from "../syntax/allowances.ts";
+import { unmatchedRules } from "../syntax/expectations.ts";
+import { entriesOf, jsonOf } from "../syntax/json.ts";
 import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
 import { CORRECT, firstWrite, firstWriteToCluster, type Progress } from "./first-write.ts";
 import { describePurpose } from "./purpose.ts";
+import { learnRefusals } from "./refusals.ts";
 import { refusal } from "./transcript.ts";
 import { learnWhole } from "./whole-writes.ts";
 
@@ -25,6 +30,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
   const first = await firstWriteToCluster(reader, readyMs, onProgress);
+  await learnRefusals(reader, first);
   const all = application.file.reads.map((read) => new Inquiry(reader, read));
   if (all.length === 0 || first === null) return;
   onSlowStep?.("testing that the reads find the writes");
@@ -32,6 +38,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   // In a queue, this write comes after the cut one.
   const later = cut === undefined ? first : await firstWrite(reader, readyMs);
   if (later === null) return;
+  for (const inquiry of all) inquiry.watch([later]);
   await Promise.all(all.map((inquiry) => learnUnwritten(inquiry, later)));
   const found = await findWrite({ reader, inquiries: all }, later, readyMs);
   if (found === null) return;
@@ -43,19 +50,15 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   for (const { habits } of all.filter((inquiry) => !inquiry.shows(write)))
     habits.description = { ...habits.description, by: "invariant" };
   application.lessons.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
+  application.lessons.isDeferred = write.reply?.status === 202;
   const tracing = (): Wait => ({ reader, inquiries: all.filter(isTracing) });
   await learnRedirect(tracing(), write, readyMs);
   await learnWhole(tracing(), write);
   if (cut !== undefined) await Promise.all(tracing().inquiries.map((it) => learnCut(it, cut)));
   await requireInvariants(reader, all);
   for (const inquiry of all) await noteExample(reader, inquiry);
-  for (const { description } of all)
-    onProgress?.(
-      describePurpose(
-        description,
-        all.map((it) => it.description),
-      ),
-    );
+  const comparisons = all.map(({ description }) => new Comparison(description));
+  for (const comparison of comparisons) onProgress?.(describePurpose(comparison, comparisons));
 }
 
 /**
@@ -93,12 +96,6 @@ export function statesInvariant({ read, description }: Inquiry): boolean {
   return read.by === "listing" && hasOwnRule(description);
 }
 
-function note({ habits }: Inquiry, lesson: Partial<ReadProof>): void {
-  const { description } = habits;
-  const proof = { whole: [], ...description.proof, ...lesson };
-  habits.description = { ...description, proof } satisfies ReadDescription;
-}
-
 async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
   const { read } = inquiry;
   const [line] = isTracing(inquiry) ? [] : allowLinesOf(read.block);
@@ -112,15 +109,20 @@ async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
   const write = isTracing(inquiry)
     ? reader.application.provenWrites.find((it) => inquiry.shows(it))
     : NO_WRITE;
-  await inquiry.ask(write === undefined ? [] : [write]);
-  if (write !== undefined && inquiry.last?.failure === null)
-    note(inquiry, {
-      example: quote(
-        inquiry.last,
-        reader,
-        inquiry.answers.get(write.id)?.count ? write.id : undefined,
-      ),
-    });
+  if (write === undefined) return;
+  // A path may appear only when a worker has got to the write.
+  const unmatched = (): ReturnType<typeof unmatchedRules> =>
+    inquiry.last?.reply ? unmatchedRules(inquiry.last.reply, read.expectation) : [];
+  await inquiry.ask([write]);
+  await drain({ reader, inquiries: [inquiry] }, () => (unmatched().length > 0 ? [write] : []));
+  const [rule] = unmatched();
+  if (rule !== undefined && !reader.isClosed()) {
+    const hint = "Correct the path. For a value that must be missing, write == null.";
+    throw refusal(reader, `${lacking(rule)} in this exchange`, [inquiry.last], hint);
+  }
+  if (inquiry.last?.failure !== null) return;
+  const hasId = inquiry.answersFor([write]).some((answer) => mentionsIn(answer) > 0);
+  inquiry.learn({}, { example: quote(inquiry.last, reader, hasId ? write.id : undefined) });
 }
 
 /** Sends a write without its last request. Undefined unless it has several. */
@@ -136,26 +138,19 @@ async function sendCutWrite(reader: Reader): Promise<Write | undefined> {
 }
 
 async function learnUnwritten(inquiry: Inquiry, write: Write): Promise<void> {
-  if (inquiry.read.by === "listing") return;
-  const answer = await learnAbsence(inquiry, inquiry.unwrittenLike(write));
-  if (answer !== undefined) note(inquiry, { unwritten: answer });
+  const unwritten = await inquiry.askUnwritten(write);
+  if (unwritten.length > 0) inquiry.learn({ unwritten });
 }
 
+/** Asks twice, since an error may have words that change. */
 async function learnCut(inquiry: Inquiry, write: Write): Promise<void> {
-  const cut = inquiry.canAsk(write) ? await learnAbsence(inquiry, write) : undefined;
-  if (cut !== undefined) note(inquiry, { cut });
-}
-
-/** Asks twice, since a failure may have words that change. Undefined without a reply. */
-async function learnAbsence(inquiry: Inquiry, write: Write): Promise<ReadProof["cut"]> {
-  await inquiry.ask([write]);
-  const { reply, failure } = inquiry.last ?? {};
-  if (reply && failure && inquiry.read.by !== "listing") {
+  if (!inquiry.canAsk(write)) return;
+  const cut: ReadAnswer[] = [];
+  for (let reading = 0; reading < 2; reading += 1) {
     await inquiry.ask([write]);
-    inquiry.habits.absentReplies.push([reply, inquiry.last?.reply ?? reply]);
+    cut.push(...inquiry.answersFor([write]).filter(({ status }) => status !== null));
   }
-  const answer = inquiry.answers.get(write.id);
-  return answer?.status === null ? undefined : answer;
+  if (cut.length > 0) inquiry.learn({ cut });
 }
 
 /**
@@ -173,17 +168,23 @@ async function findWrite(wait: Wait, first: Exchange, readyMs: number): Promise<
   throw notFound(reader, miss, second);
 }
 
+/** False for JSON that has only strings, numbers and booleans. It cannot become a listing. */
+function canList(reply: { readonly body: string }): boolean {
+  const fields = entriesOf(jsonOf(reply));
+  return fields.length === 0 || fields.some(([, value]) => typeof value === "object");
+}
+
 /** The reads that should find the write, and do not. */
 async function missesOf(wait: Wait, write: Write): Promise<readonly Inquiry[]> {
   const { cutWrite } = wait.reader.application;
   const mayBeInvariant = (inquiry: Inquiry): boolean =>
-    statesInvariant(inquiry) && inquiry.description.proof?.whole.length === 0;
+    statesInvariant(inquiry) && inquiry.description.proof.whole.length === 0;
   await drain(wait, (inquiry) => {
     // A deletion differs only from the write without its last request.
     const cut = cutWrite && inquiry.answers.get(cutWrite.id);
-    if (cut?.status) note(inquiry, { cut });
+    if (cut?.status) inquiry.learn({ cut: [cut] });
     const { reply, failure } = inquiry.last ?? {};
-    const cannotList = mayBeInvariant(inquiry) && !failure && reply && !canList(reply.body);
+    const cannotList = mayBeInvariant(inquiry) && !failure && reply && !canList(reply);
     if (inquiry.shows(write) || cannotList) return [];
     return cutWrite !== undefined && inquiry.canAsk(cutWrite) ? [cutWrite, write] : [write];
   });
@@ -205,14 +206,18 @@ function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessErr
   const { read, description, answers, last } = inquiry;
   const answer = answers.get(write.id);
   const asked = [write, last];
-  const { unwritten } = description.proof ?? {};
   if (answer !== undefined && meets(answer) && Number(answer.status) >= 300) {
     const why = `${read.at}: the read replies the same whether or not the write is made`;
     const hint =
       "To test a deletion, name its requests write-create and write-delete. The read must find what the first one has created.";
     return refusal(reader, why, asked, hint);
   }
-  if (answer !== undefined && meets(answer) && answer.count > 0 && unwritten !== undefined) {
+  if (
+    answer !== undefined &&
+    meets(answer) &&
+    mentionsIn(answer) > 0 &&
+    description.proof.unwritten.length > 0
+  ) {
     const why = `${read.at}: the read replies the same for an id that was never written`;
     const hint =
       "The reply repeats the request. State what a hit looks like, as in # @expect $.total == 1.";

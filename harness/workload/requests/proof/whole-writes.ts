@@ -1,25 +1,24 @@
 /**
- * Learns how each read of a `.http` request file replies for a whole write, from several writes and
- * once the replies have stopped changing. A page that shows other writes too, as a listing does,
- * must also hold a burst of them.
+ * Learns how each read of a `.http` request file replies for whole writes, and which stages they
+ * pass. A page that shows other writes too, as a listing does, must also hold a burst of them.
  */
-import { rangeOf } from "../../../check/requests/showing.ts";
+import type { ReadAnswer } from "../../../record/request-details.ts";
 import type { HarnessError } from "../../../support/errors.ts";
+import { idsIn } from "../ids.ts";
 import type { Write } from "../sending/application.ts";
-import { idsIn, nextId } from "../sending/ids.ts";
-import { awaitShown, distinct, type Inquiry, type Wait } from "../sending/inquiry.ts";
-import { IN_FLIGHT, inParallel, type Reader, writeSome } from "../sending/reader.ts";
+import { askAll, awaitShown, type Wait } from "../sending/drain.ts";
+import type { Inquiry } from "../sending/inquiry.ts";
+import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
 import { refusal } from "./transcript.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
-const BURST = 100;
+export const BURST = 100;
 /** Under an emulator the burst ends after this long, and the read-back looks for the rest. */
 const EMULATED_BURST_MS = 3_000;
-/** Without a burst, the sample has as many writes as the load sends in this time, or `least`. */
-const SAMPLE = { ms: 1_000, least: 3 } as const;
-/** A count is stable if it lasts this long. The read-back corrects for a worker that is slower. */
-const QUIET_MS = 500;
-const QUIET_ROUNDS_MIN = 3;
+/** Without a burst, the sample has as many writes as the load sends in this time, or `OLDEST`. */
+const SAMPLE_MS = 1_000;
+/** This many of the first writes are watched until the first fault. */
+export const OLDEST = 3;
 
 /**
  * @param first every read has found it
@@ -29,96 +28,84 @@ export async function learnWhole(wait: Wait, first: Write): Promise<void> {
   const { reader, inquiries } = wait;
   const { application } = reader;
   if (inquiries.length === 0) return;
-  application.provenAtMs = reader.now();
+  const beganAt = reader.now();
   const sample = await writeSample(wait, first);
+  await askAll(inquiries, () => sample);
   await awaitShown(wait, sample);
-  const changing = await awaitSteady(wait, sample);
   for (const inquiry of inquiries) await requireRoom(reader, inquiry, sample);
   const used = inquiries.filter(({ description }) => description.by !== "invariant");
-  const steady = used.filter((inquiry) => !changing.includes(inquiry));
-  const newest = Math.max(0, ...steady.map((inquiry) => repeatedIn(inquiry, sample)));
-  if (newest > 0) {
-    const own = { reader, inquiries: used };
-    await awaitShown(own, await writeSome(reader, newest));
-    await Promise.all(used.map((inquiry) => inquiry.askForLeast(sample)));
-  }
-  application.lessons.newest = newest;
-  application.provenWrites = sample.slice(0, SAMPLE.least);
+  application.provenWrites = sample.filter((write) => used.every((it) => it.shows(write)));
+  application.provenAtMs = beganAt;
   for (const inquiry of used) {
-    const { habits, description } = inquiry;
+    const { habits } = inquiry;
     const shown = sample.filter((write) => inquiry.shows(write));
-    const answers = inquiry.answersFor(shown);
-    // If some replies have the id, the others are of writes that are still on their way.
-    const withId = answers.filter(({ count }) => count > 0);
-    const whole = distinct(withId.length > 0 ? withId : answers);
-    const isUnsteady = changing.includes(inquiry);
-    const proof = {
-      ...description.proof,
-      whole,
-      watchedMs: reader.now() - application.provenAtMs,
-      ...(isUnsteady && { isUnsteady }),
-    };
-    habits.description = { ...description, proof };
     habits.sharesAddresses = new Set(shown.map((it) => inquiry.addressOf(it))).size < shown.length;
+    habits.namesOthers = namesOthers(inquiry);
+    await learnRestless(inquiry, shown.slice(0, 1));
+    await learnOldest(reader, inquiry);
   }
 }
 
-function showsOthers({ read, last }: Inquiry): boolean {
+/** Reads the oldest writes again. Their replies are the last word on "whole" before the faults. */
+export async function learnOldest(reader: Reader, inquiry: Inquiry): Promise<void> {
+  const { provenWrites, provenAtMs } = reader.application;
+  const oldest = provenWrites.slice(0, OLDEST);
+  const watchedMs = reader.now() - provenAtMs;
+  await inquiry.ask(oldest);
+  keepOldest(inquiry, oldest, watchedMs);
+}
+
+export function keepOldest(inquiry: Inquiry, oldest: readonly Write[], watchedMs: number): void {
+  const whole = inquiry.answersFor(oldest.filter((write) => inquiry.shows(write)));
+  if (whole.length > 0) inquiry.learn({ whole, young: inquiry.earlier }, { watchedMs });
+}
+
+/** A view counter or the time of the reply changes with each reading, and is no stage of a write. */
+async function learnRestless(inquiry: Inquiry, writes: readonly Write[]): Promise<void> {
+  const answers: ReadAnswer[] = [];
+  for (let reading = 0; reading < 3; reading += 1) {
+    await inquiry.ask(writes);
+    answers.push(...inquiry.answersFor(writes));
+  }
+  const paths = [...new Set(answers.flatMap(({ values }) => values.map(({ path }) => path)))];
+  const changing = (measure: (values: ReadAnswer["values"]) => unknown): readonly string[] =>
+    paths.filter((path) => {
+      const [first, second, third] = answers.map(({ values }) =>
+        measure(values.filter((it) => it.path === path)),
+      );
+      return first !== second && second !== third;
+    });
+  const restless = changing((values) => JSON.stringify(values));
+  const growing = changing((values) => values.reduce((sum, { count }) => sum + count, 0));
+  inquiry.learn({}, { restless, growing });
+}
+
+function namesOthers({ read, last }: Inquiry): boolean {
   return read.by === "listing" || idsIn(last?.reply?.body ?? "").some((id) => id !== last?.id);
 }
 
+/** The first writes go one at a time, and the others together, as under load. */
 async function writeSample(wait: Wait, first: Write): Promise<readonly Write[]> {
   const { reader, inquiries } = wait;
-  const { application, via } = reader;
   const writes = [first];
-  const writeOne = async (): Promise<boolean> => {
-    const write = await application.write(via, nextId());
-    if (write.failure === null) writes.push(write);
-    return write.failure === null;
-  };
   const isEmulated = reader.isEmulated === true;
-  const size = Math.max(SAMPLE.least, Math.min(BURST, (reader.rate * SAMPLE.ms) / 1_000));
-  const sampledAt = reader.now() + SAMPLE.ms;
-  const needsMore = (): boolean =>
-    writes.length < (reader.now() < sampledAt && !isEmulated ? size : SAMPLE.least);
-  // One at a time, so that the sample leaves no backlog with a slow worker.
-  while (!inquiries.some(showsOthers) && needsMore() && (await writeOne())) {
-    const last = writes.slice(-1);
-    await awaitShown(wait, last);
-    if (!inquiries.every((inquiry) => last.every((write) => inquiry.shows(write)))) break;
+  const size = Math.max(OLDEST, Math.min(BURST, (reader.rate * SAMPLE_MS) / 1_000));
+  const sampledAt = reader.now() + SAMPLE_MS;
+  const wanted = (): number => (reader.now() < sampledAt && !isEmulated ? size : OLDEST);
+  while (writes.length < wanted() && (writes.length < OLDEST || !inquiries.some(namesOthers))) {
+    const count = writes.length < OLDEST ? 1 : Math.min(IN_FLIGHT, Math.ceil(size - writes.length));
+    const { acknowledged } = await writeTogether(reader, count);
+    writes.push(...acknowledged);
+    for (const inquiry of inquiries) inquiry.watch(acknowledged);
+    // This wait leaves no backlog with a slow worker.
+    await awaitShown(wait, acknowledged);
+    const isShown = inquiries.every((inquiry) => acknowledged.every((it) => inquiry.shows(it)));
+    if (acknowledged.length === 0 || !isShown) break;
   }
-  if (!inquiries.some(showsOthers)) return writes;
+  if (!inquiries.some(namesOthers)) return writes;
   const endsAt = isEmulated ? reader.now() + EMULATED_BURST_MS : Number.POSITIVE_INFINITY;
-  const writeInTime = async (): Promise<void> => void (reader.now() < endsAt && (await writeOne()));
-  await inParallel(Array.from({ length: BURST }), writeInTime, isEmulated ? 1 : IN_FLIGHT);
-  return writes;
-}
-
-/** Reads the sample until no count changes. Returns the reads whose counts never stopped. */
-async function awaitSteady(wait: Wait, sample: readonly Write[]): Promise<readonly Inquiry[]> {
-  const { reader, inquiries } = wait;
-  const countsIn = (inquiry: Inquiry): string =>
-    inquiry
-      .answersFor(sample)
-      .map(({ count }) => count)
-      .join();
-  const deadline = reader.now() + reader.lagMs;
-  for (let round = 1; ; round += 1) {
-    const before = inquiries.map(countsIn);
-    await reader.pause(Math.min(QUIET_MS, reader.lagMs));
-    await Promise.all(inquiries.map((inquiry) => inquiry.askForLeast(sample)));
-    const changing = inquiries.filter((inquiry, index) => countsIn(inquiry) !== before[index]);
-    const isOver = (round >= QUIET_ROUNDS_MIN && reader.now() > deadline) || reader.isClosed();
-    if (changing.length === 0 || isOver) return changing;
-  }
-}
-
-/** How many writes a page has more often than the others, as in a list of its newest entries. */
-function repeatedIn(inquiry: Inquiry, sample: readonly Write[]): number {
-  if (!showsOthers(inquiry)) return 0;
-  const answers = inquiry.answersFor(sample.filter((write) => inquiry.shows(write)));
-  const { least = 0 } = rangeOf(answers) ?? {};
-  return answers.filter(({ count }) => count > least).length;
+  const { acknowledged } = await writeTogether(reader, BURST + 1 - writes.length, endsAt);
+  return [...writes, ...acknowledged];
 }
 
 /** A read with a rule of its own that lists only some writes is an invariant and no listing. */

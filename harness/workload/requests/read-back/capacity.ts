@@ -3,13 +3,15 @@
  * hit. After the faults, a size limit looks like a hung worker, and a listing that has grown too
  * long like one that is broken. The copy tells them apart.
  */
-import type { ReadControls } from "../../../record/request-details.ts";
+import pMap from "p-map";
+import type { ReadNotes } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
+import { nextId } from "../ids.ts";
 import { firstWrite } from "../proof/first-write.ts";
 import type { Write } from "../sending/application.ts";
-import { entriesIn, nextId } from "../sending/ids.ts";
-import { awaitShown, Inquiry } from "../sending/inquiry.ts";
-import { inParallel, RETRY_MS, type Reader } from "../sending/reader.ts";
+import { awaitShown } from "../sending/drain.ts";
+import { entriesIn, Inquiry } from "../sending/inquiry.ts";
+import { IN_FLIGHT, RETRY_MS, type Reader } from "../sending/reader.ts";
 import type { Read } from "../syntax/request.ts";
 
 /** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */
@@ -32,7 +34,7 @@ export async function tryOnCopy(
   { read, listing }: Inquiry,
   writes: number | undefined,
   trial: Trial,
-): Promise<NonNullable<ReadControls["onCopy"]>> {
+): Promise<NonNullable<ReadNotes["onCopy"]>> {
   const known = measured.get(read);
   const listed = entriesIn(listing);
   if (writes === undefined && known !== undefined && (known.isLimit || known.entries > listed))
@@ -62,7 +64,7 @@ async function fill(
   let acknowledgedAt = copy.now();
   const mayGoOn = (): boolean => !copy.isClosed() && copy.now() <= acknowledgedAt + readyMs;
   let hasGivenUp = false;
-  await inParallel(Array.from({ length: wanted }), async () => {
+  const writeOne = async (): Promise<void> => {
     if (hasGivenUp) return;
     do {
       const write = await application.write(via, nextId());
@@ -74,7 +76,8 @@ async function fill(
       await copy.pause(RETRY_MS);
     } while (mayGoOn());
     hasGivenUp = true;
-  });
+  };
+  await pMap(Array.from({ length: wanted }), writeOne, { concurrency: IN_FLIGHT });
   if (writes.length < wanted) throw new Error(`a fresh copy took only ${writes.length} writes`);
   const inquiry = new Inquiry(copy, read);
   await awaitShown({ reader: copy, inquiries: [inquiry] }, writes);

@@ -1,22 +1,23 @@
 /** Quotes the exchanges of a few writes that are not whole, for the story of a failure. */
 import { allowedLossMsOf } from "../../../check/requests/allowances.ts";
-import { wholeRangeOf } from "../../../check/requests/showing.ts";
+import { mentionsIn } from "../../../check/requests/answers.ts";
+import { patternOf } from "../../../check/requests/readings.ts";
 import { partitionPoint } from "../../../check/shared/stats.ts";
-import type { RequestDetails } from "../../../record/request-details.ts";
+import type { RecordedReadBack } from "../../../record/request-details.ts";
 import type { QuotedExchange } from "../../../record/story.ts";
 import type { Write } from "../sending/application.ts";
 import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { ReadBack } from "./final-reads.ts";
 
-export type Examples = NonNullable<RequestDetails["exchanges"]>;
+type Examples = RecordedReadBack["exchanges"];
 
 /** These bound the record, however many writes are wrong. */
 const OF_A_KIND = 3;
 const EXAMPLES_MAX = 30;
 
 /**
- * The first writes of each kind. Each is read once more, so that its quote is that of its last answer.
+ * The first writes of each kind. Each is read once more for its quote.
  * @param failuresMs when writes have failed, which tells how old a write was at the next outage
  * @param aimedIds the writes that faults were aimed at. They come first, as kinds of their own
  */
@@ -36,21 +37,27 @@ export async function quoteExamples(
     (allowsLoss && ageOf(right) - ageOf(left)) ||
     left.id - right.id;
   for (const write of done.unsettled().toSorted(order)) {
-    const showings = done.readingsOf(write).map(({ showing }) => showing);
-    const kind = [aimedIds.has(write.id), write.isOpen, ...showings].join();
+    const kind = [
+      aimedIds.has(write.id),
+      write.isOpen,
+      write.isRetried,
+      patternOf(done.readingsOf(write)),
+    ].join();
     byKind.set(kind, [...(byKind.get(kind) ?? []), write].slice(0, OF_A_KIND));
   }
   const examples: Record<string, Examples[string]> = {};
   for (const write of [...byKind.values()].flat().slice(0, EXAMPLES_MAX)) {
     const reads: QuotedExchange[] = [];
     for (const inquiry of done.inquiries.filter((it) => done.askedOf(it, [write]).length > 0)) {
-      const hasId = wholeRangeOf(inquiry.description).least > 0;
+      const hasId = inquiry.description.proof.whole.some((answer) => mentionsIn(answer) > 0);
       const before = inquiry.answers.get(write.id);
       // A read without a reply would only time out again.
       if (reader.isClosed() || !before?.status) continue;
       await inquiry.ask([write]);
-      if (!inquiry.last?.reply) inquiry.answers.set(write.id, before);
-      else reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
+      // The verdict rests on the answers at the end of the wait.
+      inquiry.answers.set(write.id, before);
+      if (inquiry.last?.reply)
+        reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
     }
     examples[write.id] = { sent: (write.log ?? []).map((it) => quote(it, reader)), reads };
   }

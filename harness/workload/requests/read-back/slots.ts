@@ -7,8 +7,8 @@
 import { TOO_MANY_REQUESTS } from "../../../check/clients/rate-limit.ts";
 import type { EventFields } from "../../../record/event-fields.ts";
 import { messageOf } from "../../../support/errors.ts";
+import { nextId } from "../ids.ts";
 import { firstWrite } from "../proof/first-write.ts";
-import { nextId } from "../sending/ids.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import type { WithCopy } from "./capacity.ts";

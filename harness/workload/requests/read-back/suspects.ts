@@ -1,16 +1,24 @@
 /**
  * Reads a few writes beside the load, to name a suspect right after the failover that caused it. A
  * suspect is provisional, since a queue may still deliver. Nothing here enters the history, except
- * that before the faults it notes what a slow worker does to the writes of the proof.
+ * that before the faults it keeps reading the oldest writes of the proof while they settle.
  */
-import { describeParts } from "../../../check/durability/atomicity.ts";
 import { promisedOf } from "../../../check/requests/allowances.ts";
-import { fateOf, isMiss, isThere, type Reading } from "../../../check/requests/readings.ts";
-import { meets, rangeOf, showingOf, wholeRangeOf } from "../../../check/requests/showing.ts";
+import { isServed, meets } from "../../../check/requests/answers.ts";
+import { Comparison } from "../../../check/requests/comparison.ts";
+import {
+  fateOf,
+  isDoubled,
+  isMiss,
+  type Reading,
+  readingBy,
+} from "../../../check/requests/readings.ts";
+import { describeParts } from "../../../check/requests/wording.ts";
 import type { Progress } from "../proof/first-write.ts";
 import { isTracing, statesInvariant } from "../proof/proof.ts";
+import { keepOldest, OLDEST } from "../proof/whole-writes.ts";
 import type { Write } from "../sending/application.ts";
-import { distinct, Inquiry, NO_WRITE } from "../sending/inquiry.ts";
+import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { Writer } from "../sending/writer.ts";
 
@@ -40,6 +48,7 @@ export class Suspects {
     this.#writer = writer;
     this.#onProgress = onProgress;
     this.#inquiries = reader.application.file.reads.map((read) => new Inquiry(reader, read));
+    for (const inquiry of this.#inquiries) inquiry.resume(this.#oldest);
   }
 
   phase(name: "calm" | "fault"): void {
@@ -77,28 +86,25 @@ export class Suspects {
   }
 
   async #readBaseline(): Promise<void> {
-    const { provenWrites, provenAtMs } = this.#reader.application;
-    const watchedMs = this.#reader.now() - provenAtMs;
+    const watchedMs = this.#reader.now() - this.#reader.application.provenAtMs;
     this.#dueMs = this.#reader.now() + CONFIRM_MS;
     for (const inquiry of this.#inquiries) {
-      const writes = isTracing(inquiry) ? provenWrites : [];
+      const writes = isTracing(inquiry) ? this.#oldest : [];
       await this.#ask(inquiry, statesInvariant(inquiry) ? [NO_WRITE, ...writes] : writes);
       if (this.#state !== "baseline") return;
       if (!inquiry.answersFor([NO_WRITE]).every(meets)) this.#restless.add(inquiry);
-      const { description, habits } = inquiry;
-      const whole = distinct(inquiry.answersFor(writes));
-      const [now, learnt] = [rangeOf(whole), wholeRangeOf(description)];
-      const hasMoved = now !== undefined && (now.least > learnt.most || now.most < learnt.least);
-      if (writes.length === 0 || !writes.every((write) => inquiry.shows(write))) continue;
-      const proof = { whole, ...description.proof, ...(hasMoved && { whole }), watchedMs };
-      habits.description = { ...description, proof };
+      keepOldest(inquiry, writes, watchedMs);
     }
+  }
+
+  get #oldest(): readonly Write[] {
+    return this.#reader.application.provenWrites.slice(0, OLDEST);
   }
 
   async #readAfterOutage(): Promise<void> {
     const { acknowledged, open } = this.#writer;
     const end = this.#outageAt ?? 0;
-    const fresh = open.filter(({ id }) => id > this.#lastOpenId);
+    const fresh = open.filter(({ id, isCut }) => id > this.#lastOpenId && !isCut);
     this.#outageAt = undefined;
     this.#lastOpenId = open.at(-1)?.id ?? this.#lastOpenId;
     const retried = acknowledged
@@ -121,12 +127,17 @@ export class Suspects {
     for (const inquiry of tracing)
       await this.#ask(
         inquiry,
-        writes.filter((it) => inquiry.canAsk(it)),
+        [...this.#oldest.slice(0, 1), ...writes].filter((it) => inquiry.canAsk(it)),
       );
+    const comparisons = tracing.map((inquiry) => {
+      const { description, answers } = inquiry;
+      const controls = { ...description.controls, proven: inquiry.answersFor(this.#oldest) };
+      return { answers, comparison: new Comparison({ ...description, controls }) };
+    });
     for (const write of writes) {
-      const readings = tracing.flatMap(({ answers, description: read }) => {
+      const readings = comparisons.flatMap(({ answers, comparison }) => {
         const answer = answers.get(write.id);
-        return answer ? { read, answer, showing: showingOf(answer, read, !write.isOpen) } : [];
+        return answer ? readingBy(comparison, answer) : [];
       });
       const finding = describe(readings, !write.isOpen);
       if (finding !== undefined) findings.set(write, `write ${write.id} ${finding}`);
@@ -135,8 +146,10 @@ export class Suspects {
       (it) => statesInvariant(it) && !this.#restless.has(it),
     )) {
       await this.#ask(inquiry, [NO_WRITE]);
-      const { status, error, found = [] } = inquiry.answers.get(NO_WRITE.id) ?? {};
-      if (error !== undefined && Number(status) < 300 && status !== null)
+      const answer = inquiry.answers.get(NO_WRITE.id);
+      const found =
+        answer?.found?.flatMap(({ value, isBroken }) => (isBroken ? `${value}` : [])) ?? [];
+      if (answer !== undefined && isServed(answer) && !meets(answer))
         findings.set(
           NO_WRITE,
           `the invariant of ${inquiry.read.name} does not hold${found.length > 0 ? ` (found ${found.join(", ")})` : ""}`,
@@ -148,17 +161,10 @@ export class Suspects {
 
 /** Undefined for a write that may be right. */
 function describe(readings: readonly Reading[], isAcknowledged: boolean): string | undefined {
-  const surplus = readings.find(
-    ({ showing, read }) => showing === "more" && !read.allows?.duplicates,
-  );
+  const surplus = readings.find((it) => isDoubled(it) && !it.read.allows?.duplicates);
   if (surplus !== undefined) return `is in "${surplus.read.name}" more than once`;
   const fate = fateOf(readings, isAcknowledged);
   if (!promisedOf(readings, 0).some(isMiss)) return undefined;
   if (fate === "lost") return "was acknowledged, and is missing";
-  const namesOf = (some: readonly Reading[]): string[] => some.map(({ read }) => read.name);
-  const parts = {
-    shownBy: namesOf(readings.filter(isThere)),
-    missedBy: namesOf(readings.filter(isMiss)),
-  };
-  return fate === "half-done" ? `is ${describeParts({ readings, ...parts })}` : undefined;
+  return fate === "half-done" ? `is ${describeParts(readings)}` : undefined;
 }

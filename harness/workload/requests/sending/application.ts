@@ -6,28 +6,33 @@
 import { invariant } from "../../../../node/core/invariant.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
-import type { Sent } from "../syntax/conditions.ts";
+import { idsIn, nextId } from "../ids.ts";
+import { SentTexts } from "../replies/sent-texts.ts";
 import { isSecretName } from "../syntax/credentials.ts";
-import { objectionTo, unmatchedRules } from "../syntax/expectations.ts";
+import { unmatchedRules } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import type { Line } from "../syntax/mistake.ts";
-import { formTargetOf, isLoginPage, locationsLike } from "../syntax/redirects.ts";
 import { type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
+import { objectionToReply } from "./acknowledgement.ts";
 import { Cookies } from "./cookies.ts";
 import { addToLog, type Exchange } from "./exchange.ts";
-import { idsIn, nextId } from "./ids.ts";
 import { hideIssuedSecrets } from "./issued-secrets.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
+import { invalidCopiesOf, type Session } from "./session.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
 
 /** What is needed to read one write back. */
-export interface Write extends Pick<Exchange, "id" | "picked" | "doubt"> {
+export interface Write extends Pick<Exchange, "id" | "picked" | "drawn" | "doubt"> {
   /** It was not acknowledged. */
   readonly isOpen?: boolean;
+  /** It is open, and its last request has not arrived. */
+  readonly isCut?: boolean;
+  /** It is open, and its client keeps retrying it. */
+  readonly isRetried?: boolean;
   /** When it was acknowledged. */
   readonly atMs?: number;
   /** See `Submission`. */
@@ -47,12 +52,6 @@ export interface Submission {
   readonly log: Exchange[];
 }
 
-/** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
-interface Session {
-  readonly jar: Cookies;
-  readonly values: Map<Part, string>;
-}
-
 /** An application may lock an account that logs in too often. */
 const LOGIN_EVERY_MS = 500;
 
@@ -64,9 +63,10 @@ export class Application {
   cutWrite: Write | undefined;
   /** When the first of `provenWrites` was found. */
   provenAtMs = 0;
-  /** Some writes that the proof has found whole. */
+  /** The writes that every read has shown in the proof, the oldest first. */
   provenWrites: readonly Write[] = [];
   readonly lessons: Lessons;
+  readonly sentTexts: SentTexts;
   /** The values that requests take from each other's exchanges. */
   readonly #references: readonly { readonly part: Reference; readonly user: Request | Read }[];
   readonly #agent: UserAgent;
@@ -99,9 +99,11 @@ export class Application {
     const values = new Map(
       drawn.map(([part, value], index) => [part, earlier?.drawn[index] ?? value]),
     );
-    this.setupRecord = { id: earlier?.id ?? nextId(), drawn: [...values.values()], replies: [] };
+    const { id = nextId(), refusals = { statuses: [], pages: [] } } = earlier ?? {};
+    this.setupRecord = { id, drawn: [...values.values()], replies: [], refusals };
     this.#earlier = earlier;
-    this.lessons = earlier?.lessons ?? noLessons(file.reads);
+    this.lessons = earlier?.lessons ?? noLessons(file);
+    this.sentTexts = new SentTexts(file.reads.length === 0 ? [] : file.writes);
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -171,7 +173,7 @@ export class Application {
       // A refusal does not undo the requests before it.
       const isPartial = failure !== null && submission.done > doneBefore;
       const ending = isPartial ? { ...failure, kind: "info" as const } : failure;
-      return { ...exchange, picked, missing, failure: ending };
+      return { ...exchange, picked, drawn, missing, failure: ending };
     }
   }
 
@@ -189,6 +191,7 @@ export class Application {
     const submission = this.begin(id);
     const start = writes.length > 1 ? await this.submit(via, submission, writes.length - 1) : null;
     if (start?.failure) return start;
+    if (start === null) this.writesSent += 1;
     const values = new Map([...this.#session.values, ...submission.picked]);
     const last = await this.#exchange({ via, request: write, jar: new Cookies() }, id, values);
     return { ...last, picked: new Map([...submission.picked, ...last.picked]) };
@@ -199,17 +202,40 @@ export class Application {
    * show that it has ended: an application without its database may refuse every login.
    */
   async hasEndedLogin(via: HttpSender, renewal: number): Promise<boolean> {
-    const { jar, values: ofLogin } = this.#replaced[renewal] ?? this.#session;
+    const last = (await this.writeIn(via, this.#replaced[renewal])).at(-1);
+    return Boolean(last?.failure && last.reply && this.#isLikeRefusal(last.reply));
+  }
+
+  /** Copies of the session that lack a valid login. Empty if the setup has none. */
+  invalidSessions(): readonly Session[] {
+    const inUrls = [...this.file.writes, ...this.file.reads].flatMap(({ url }) => url);
+    return invalidCopiesOf(this.#session, this.#credentials, inUrls);
+  }
+
+  /** Sends a write that is not read back, until a request fails. It never logs in again. */
+  async writeIn(via: HttpSender, session = this.#session): Promise<readonly Exchange[]> {
     const { id, drawn } = this.begin(nextId());
-    const values = new Map([...ofLogin, ...drawn]);
+    const values = new Map([...session.values, ...drawn]);
+    const exchanges: Exchange[] = [];
     this.writesSent += 1;
     for (const request of this.file.writes) {
-      const { reply, failure, picked } = await this.#exchange({ via, request, jar }, id, values);
-      if (failure !== null) return reply !== null && showsExpiredLogin(reply);
-      for (const [part, value] of picked) values.set(part, value);
-      if (this.#lackAfter(request, values) !== null) break;
+      const exchange = await this.#exchange({ via, request, jar: session.jar }, id, values);
+      exchanges.push(exchange);
+      for (const [part, value] of exchange.picked) values.set(part, value);
+      if (exchange.failure !== null || this.#lackAfter(request, values) !== null) break;
     }
-    return false;
+    return exchanges;
+  }
+
+  /** It never logs in again. */
+  readIn(
+    via: HttpSender,
+    request: Request,
+    write: Write,
+    session = this.#session,
+  ): Promise<Exchange> {
+    const values = new Map([...session.values, ...write.picked]);
+    return this.#exchange({ via, request, jar: session.jar }, write.id, values);
   }
 
   read(via: HttpSender, request: Request, write: Write): Promise<Exchange> {
@@ -244,7 +270,12 @@ export class Application {
     return null;
   }
 
-  async #sendLogin(via: HttpSender): Promise<null> {
+  /** @param isServed if given, the new login is kept only if it is served and the old one is not */
+  async #sendLogin(
+    via: HttpSender,
+    isServed?: (session: Session) => Promise<boolean>,
+  ): Promise<null> {
+    if ((await isServed?.(this.#session)) === true) return null;
     const { jar, values } = this.#session;
     const session = { jar: jar.copy(), values: new Map(values) };
     let hasSucceeded = false;
@@ -256,7 +287,7 @@ export class Application {
       for (const [part, value] of picked)
         if (this.#credentials.has(part)) session.values.set(part, value);
     }
-    if (!hasSucceeded) return null;
+    if (!hasSucceeded || (await isServed?.(session)) === false) return null;
     this.#replaced.push(this.#session);
     this.#session = session;
     return null;
@@ -276,16 +307,35 @@ export class Application {
       return { ...failed, failure: { kind: "fail", error: `setup: ${why}` } };
     }
     const sentAt = performance.now();
-    const { jar, values } = this.#session;
-    const exchange = await this.#exchange(
-      { via, request, jar },
-      id,
-      new Map([...values, ...picked]),
-    );
+    const session = this.#session;
+    const values = new Map([...session.values, ...picked]);
+    const exchange = await this.#exchange({ via, request, jar: session.jar }, id, values);
     const { reply, failure } = exchange;
-    const hasExpired = failure !== null && reply !== null && showsExpiredLogin(reply);
-    if (hasExpired && sentAt > this.#loggedInAt + LOGIN_EVERY_MS) void this.renewLogin(via);
-    return hasExpired && this.#logins.size > 0 ? { ...exchange, isLoggedOut: true } : exchange;
+    if (!failure || !reply || this.#logins.size === 0 || !this.#isLikeRefusal(reply))
+      return exchange;
+    const isDue = sentAt > this.#loggedInAt + LOGIN_EVERY_MS;
+    if (showsExpiredLogin(reply)) {
+      if (isDue) void this.renewLogin(via);
+      return { ...exchange, isLoggedOut: true };
+    }
+    // Such a status, as a 200 with errors, may also mean an outage or an absent write.
+    const isServed = (tried: Session): Promise<boolean> => this.#serves(via, request, tried);
+    await (isDue ? this.#alone(() => this.#sendLogin(via, isServed)) : this.#running);
+    return this.#session === session ? exchange : { ...exchange, isLoggedOut: true };
+  }
+
+  #isLikeRefusal(reply: HttpReply): boolean {
+    return showsExpiredLogin(reply) || this.setupRecord.refusals.statuses.includes(reply.status);
+  }
+
+  /** Tests a login with a new write, or with a read of a write that the proof has found. */
+  async #serves(via: HttpSender, request: Request, session: Session): Promise<boolean> {
+    if (this.file.writes.includes(request))
+      return (await this.writeIn(via, session)).every(({ failure }) => failure === null);
+    const [write] = this.provenWrites;
+    return (
+      write === undefined || (await this.readIn(via, request, write, session)).failure === null
+    );
   }
 
   async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
@@ -297,11 +347,10 @@ export class Application {
     const base = { request, id, values, picked: new Map<Part, string>() };
     const lackingInRequest = this.#pick(request, "request", sent, base.picked);
     if ("error" in reply) return { ...base, reply: null, failure: reply };
-    const error = this.#objectionTo(reply, request, base);
+    const error = objectionToReply(reply, request, base, this);
     if (error !== null) {
-      // A write may have been stored before a 5xx, a redirect or an error in the body.
-      const isRefused = reads.length === 0 || (reply.status >= 400 && reply.status < 500);
-      const kind = isRefused ? "fail" : "info";
+      // No status says that a write has stored nothing. Only a read can tell.
+      const kind = reads.length === 0 ? "fail" : "info";
       return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
     const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
@@ -342,19 +391,6 @@ export class Application {
       )
       .join(", ");
     return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
-  }
-
-  #objectionTo(reply: HttpReply, request: Request, sent: Sent): string | null {
-    const { expectation, method } = request;
-    const target = method === "GET" || "by" in request ? undefined : formTargetOf(reply);
-    const hasOwnRule = expectation.conditions.some(({ section }) => section === "headers");
-    if (target === undefined || hasOwnRule || !this.file.writes.includes(request))
-      return objectionTo(reply, expectation, sent, target !== undefined);
-    if (isLoginPage(target)) return `status ${reply.status} to the login page`;
-    const { storedAt } = this.lessons;
-    if (request === this.file.write && storedAt !== undefined && !locationsLike(storedAt)(target))
-      return `status ${reply.status} to another page than usual`;
-    return objectionTo(reply, expectation, sent, true);
   }
 }
 

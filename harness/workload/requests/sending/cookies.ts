@@ -36,6 +36,20 @@ export class Cookies {
     return copy;
   }
 
+  /** For each cookie, a copy in which only that one has this value. */
+  copiesWithOneSetTo(value: string): readonly Cookies[] {
+    const count = this.#jar?.serializeSync().cookies.length ?? 0;
+    return Array.from({ length: count }, (_, index) => {
+      const copy = this.copy();
+      // The store is in memory, so it calls back at once, with its own objects.
+      copy.#jar?.store.getAllCookies((_error, cookies) => {
+        const cookie = cookies?.[index];
+        if (cookie !== undefined) cookie.value = value;
+      });
+      return copy;
+    });
+  }
+
   /** The names and values, as a text that changes whenever one of them does. */
   summary(): string {
     const cookies = this.#jar?.serializeSync().cookies ?? [];

@@ -15,6 +15,8 @@ export interface Exchange {
   readonly failure: HttpFailure | null;
   /** The values of this exchange that later requests refer to. */
   readonly picked: Values;
+  /** For a write: the values that were generated for all its requests. */
+  readonly drawn?: Values | undefined;
   /** A variable of a later request that the reply lacks; until the first write, also a rule's path. */
   readonly missing?: Line | undefined;
   /** Why the values picked from a write's reply may not lead to that write. */

@@ -1,32 +1,45 @@
 /**
  * Asks one read of a `.http` request file for writes, and keeps its last answer for each. The read
- * either fetches one write, or is a listing that returns them all. `drain` keeps asking while the
- * application's queues empty. What an answer means is left to harness/check/requests.
+ * either fetches one write, or is a listing that returns them all. What an answer means is left to
+ * harness/check/requests.
  */
-import { showsWrite, wholeRangeOf } from "../../../check/requests/showing.ts";
-import type { ReadAnswer, ReadDescription } from "../../../record/request-details.ts";
-import { hasErrors, isSuccess, resultsOf } from "../syntax/expectations.ts";
+import pMap from "p-map";
+import { showsWrite } from "../../../check/requests/answers.ts";
+import { countsOf } from "../../../check/shared/stats.ts";
+import type {
+  ReadAnswer,
+  ReadDescription,
+  ReadNotes,
+  ReadProof,
+} from "../../../record/request-details.ts";
+import { idsIn, nextId, otherKeyThan } from "../ids.ts";
+import { Reduction } from "../replies/reduction.ts";
+import { rowsIn, treeOf } from "../replies/tree.ts";
 import type { Read } from "../syntax/request.ts";
-import { type Reference, render, renderBytes } from "../syntax/variables.ts";
+import { type Reference, render } from "../syntax/variables.ts";
+import { outlineOf } from "./answer.ts";
 import { lacking, type Write } from "./application.ts";
 import type { Exchange } from "./exchange.ts";
-import { idsIn, type Listing, listingOf, nextId, otherKeyThan } from "./ids.ts";
 import type { Habits } from "./lessons.ts";
-import { cleaned, valuesAgainstRules } from "./quotes.ts";
-import { IN_FLIGHT, inParallel, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
-import { likenessOf } from "./reply-shape.ts";
+import { IN_FLIGHT, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
 
 /** Stands for the write in the question to an invariant. */
 export const NO_WRITE: Write = { id: 0, picked: new Map() };
 
-/** While writes keep appearing, `drain` waits at most this multiple of its `patienceMs`. */
-export const DRAINS_MAX = 12;
-/** Between rounds of reads. It doubles, since most queues are only a moment behind. */
-const PAUSE_MS = { first: 50, max: 1_000 } as const;
-/** An error quotes this much of a reply. */
-const BODY_MAX = 120;
 /** Even the slowest of many reads gets this many requests at a time. */
 const LANES_MIN = 2;
+/** These bound the earlier answers that are kept. */
+const WATCHED = { writes: 12, answers: 8 } as const;
+
+export interface Listing {
+  /** How often it has each id. */
+  readonly counts: ReadonlyMap<number, number>;
+  readonly rows: number;
+}
+
+export function entriesIn({ counts }: Listing): number {
+  return [...counts.values()].reduce((sum, count) => sum + count, 0);
+}
 
 export class Inquiry {
   readonly read: Read;
@@ -34,25 +47,41 @@ export class Inquiry {
   /** By the write's id. */
   readonly answers = new Map<number, ReadAnswer>();
   listing: Listing = { counts: new Map(), rows: 0 };
-  /** A new row has pushed an old one out of the listing, which therefore has a size limit. */
+  /** A reading of the listing had new rows and lacked old ones, so it has a size limit. */
   hasDisplaced = false;
   last: Exchange | null = null;
   /** Called after each request for one write. */
   onRead: (() => void) | undefined;
   readonly #reader: Reader;
+  readonly #reduction: Reduction;
   /** The values that the read takes from a write. */
   readonly #needs: readonly Reference[];
+  /** The answers that a later one has replaced, by the id of a watched write. */
+  readonly #earlier = new Map<number, ReadAnswer[]>();
 
   constructor(reader: Reader, read: Read) {
     this.read = read;
     this.habits = reader.application.habitsOf(read);
     this.#reader = reader;
+    this.#reduction = new Reduction(reader.application.sentTexts, (text) =>
+      reader.hideSecrets(text),
+    );
     this.#needs = read.parts.flatMap((part) => (part.from === "write" ? part : []));
   }
 
   /** What the proof has learnt so far. */
   get description(): ReadDescription {
     return this.habits.description;
+  }
+
+  /** Adds to what the proof has learnt. */
+  learn(proof: Partial<ReadProof>, notes: ReadNotes = {}): void {
+    const { description } = this;
+    this.habits.description = {
+      ...description,
+      proof: { ...description.proof, ...proof },
+      notes: { ...description.notes, ...notes },
+    };
   }
 
   /** False if the write's replies lack a value that the read needs. */
@@ -76,6 +105,14 @@ export class Inquiry {
     return isNew ? unwritten : { id, picked: keysWith(otherKeyThan) };
   }
 
+  /** Two samples, since an error may have words that change. Empty for a listing. */
+  async askUnwritten(like: Write): Promise<readonly ReadAnswer[]> {
+    if (this.read.by === "listing") return [];
+    const asked = [this.unwrittenLike(like), this.unwrittenLike(like)];
+    await this.ask(asked);
+    return this.answersFor(asked).filter(({ status }) => status !== null);
+  }
+
   /** Whether its last answer shows something of the write. */
   shows({ id }: Write): boolean {
     const answer = this.answers.get(id);
@@ -86,11 +123,32 @@ export class Inquiry {
     return writes.flatMap(({ id }) => this.answers.get(id) ?? []);
   }
 
+  /** Keeps the earlier answers of the first few writes, which show the stages of a write. */
+  watch(writes: readonly Write[]): void {
+    for (const { id } of writes)
+      if (this.#earlier.size < WATCHED.writes && !this.#earlier.has(id)) this.#earlier.set(id, []);
+  }
+
+  /** Continues to watch the oldest writes of the proof. */
+  resume(oldest: readonly Write[]): void {
+    const { whole, young } = this.description.proof;
+    this.#earlier.set(NO_WRITE.id, [...young]);
+    this.watch(oldest);
+    for (const [index, answer] of whole.entries()) {
+      const write = oldest[index];
+      if (write !== undefined) this.answers.set(write.id, answer);
+    }
+  }
+
+  get earlier(): readonly ReadAnswer[] {
+    return [...this.#earlier.values()].flat();
+  }
+
   /** Asks for each write once. */
   async ask(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
     if (writes.length === 0) return;
-    if (this.read.by === "listing") return this.#send(writes);
+    if (this.read.by === "listing") return this.#askListing(writes);
     const lanes = Math.max(LANES_MIN, Math.floor(IN_FLIGHT / reader.application.file.reads.length));
     let repliedAt = reader.now();
     const askOne = async (write: Write): Promise<void> => {
@@ -98,138 +156,78 @@ export class Inquiry {
       // Waiting for every read of a silent application to time out could take hours.
       const isSilent = reader.isClosed() || reader.now() > repliedAt + READ_TIMEOUT_MS;
       if (missing === undefined && !isSilent) {
-        await this.#send([write]);
+        await this.#askById(write);
         if (this.answers.get(write.id)?.status !== null) repliedAt = reader.now();
       } else {
         const error = missing ? lacking(missing) : (this.last?.failure?.error ?? "no reply");
-        this.answers.set(write.id, {
-          status: null,
-          holds: [],
-          count: 0,
-          error,
-          ...(missing && { doubt: error }),
-        });
+        const doubt = missing && { doubt: error };
+        this.answers.set(write.id, { status: null, holds: [], values: [], error, ...doubt });
       }
       this.onRead?.();
     };
-    await inParallel(writes, askOne, lanes);
+    await pMap(writes, askOne, { concurrency: lanes });
   }
 
-  /**
-   * Asks twice where a count has risen, and keeps the lower one. A page may show a random entry
-   * beside the others.
-   */
-  async askForLeast(writes: readonly Write[]): Promise<void> {
-    const countOf = ({ id }: Write): number => this.answers.get(id)?.count ?? 0;
-    const before = writes.map(countOf);
-    await this.ask(writes);
-    const risen = writes.filter((write, index) => countOf(write) > (before[index] ?? 0));
-    const first = risen.map(({ id }) => [id, this.answers.get(id)] as const);
-    await this.ask(risen);
-    for (const [id, answer] of first)
-      if (answer !== undefined && answer.count < (this.answers.get(id)?.count ?? 0))
-        this.answers.set(id, answer);
-  }
-
-  /** One request, which answers for all of these writes. */
-  async #send(writes: readonly Write[]): Promise<void> {
+  async #send(write: Write): Promise<Exchange> {
     const { application, via } = this.#reader;
-    const exchange = await application.read(via, this.read, writes[0] ?? NO_WRITE);
-    const { reply, failure } = exchange;
+    const exchange = await application.read(via, this.read, write);
     this.last = exchange;
-    const isListing = this.read.by === "listing";
-    if (isListing && failure === null) this.#takeListing(listingOf(reply?.body ?? ""));
-    const common = this.#answerIn(exchange);
-    for (const { id, doubt } of writes) {
-      const rows = failure === null ? (this.listing.counts.get(id) ?? 0) : 0;
-      const count = isListing ? rows : idsIn(reply?.body ?? "").filter((it) => it === id).length;
-      const isDoubted = doubt !== undefined && this.read.by === "reply";
-      this.answers.set(id, { ...common, count, ...(isDoubted && { doubt }) });
-    }
+    return exchange;
   }
 
-  #answerIn(exchange: Exchange): Omit<ReadAnswer, "count"> {
-    const { request, id, values, reply, failure } = exchange;
-    const { expectation, content } = this.read;
-    // The reply may be that of a setup that had to be sent first.
-    if (reply === null || request !== this.read)
-      return { status: null, holds: [], error: this.#reader.hideSecrets(failure?.error ?? "") };
-    const holds = resultsOf(reply, expectation, exchange);
-    if (content) holds.push(reply.bytes?.equals(renderBytes(content, id, values)) ?? false);
-    const isEmpty = isSuccess(reply.status) && !/[^\0]/.test(reply.body);
-    if (failure === null) return { status: reply.status, holds, ...(isEmpty && { isEmpty }) };
-    const found = valuesAgainstRules(exchange, this.#reader).map(([, value]) => value);
-    const said = cleaned(reply.body, this.#reader).slice(0, BODY_MAX);
-    const isLikeAbsent = this.habits.absentReplies.some((samples) => likenessOf(...samples)(reply));
-    return {
-      status: reply.status,
-      holds,
-      error: said === "" ? failure.error : `${failure.error}: ${said}`,
-      ...(found.length > 0 && { found }),
-      ...(hasErrors(reply) && { hasErrors: true }),
-      ...(isLikeAbsent && { isLikeAbsent }),
-    };
-  }
-
-  #takeListing(listing: Listing): void {
-    const before = this.listing.counts;
-    const { least } = wholeRangeOf(this.description);
-    const hasNew = [...listing.counts.keys()].some((id) => !before.has(id));
-    const hasDropped = [...before].some(
-      ([id, rows]) => (listing.counts.get(id) ?? 0) < Math.min(rows, least),
+  async #askById(write: Write): Promise<void> {
+    const { id, drawn, doubt, picked } = write;
+    const exchange = await this.#send(write);
+    const { reply, failure } = exchange;
+    // An error may repeat the key that was asked for.
+    const keys = failure === null ? [] : this.#needs.flatMap((part) => picked.get(part) ?? []);
+    const subject = { id, drawn, keys: Number(reply?.status) < 300 ? [] : keys };
+    const outline = outlineOf(this.read, exchange, this.#reader, (path, text) =>
+      this.#reduction.textOf(path, text, subject),
     );
-    this.hasDisplaced ||= hasNew && hasDropped;
-    this.listing = listing;
+    const isOwn = reply !== null && outline.status !== null;
+    const values = isOwn ? this.#reduction.ofWrite(treeOf(reply), subject) : [];
+    const isDoubted = doubt !== undefined && this.read.by === "reply";
+    this.#keep(id, { ...outline, values, ...(isDoubted && { doubt }) });
   }
-}
 
-/** The writes for which each read has yet to give the answer that is awaited. */
-export type Pending = (inquiry: Inquiry) => readonly Write[];
-
-export async function askAll(inquiries: readonly Inquiry[], pending: Pending): Promise<void> {
-  const questions = inquiries.map((inquiry) => [inquiry, pending(inquiry)] as const);
-  await Promise.all(questions.map(([inquiry, writes]) => inquiry.ask(writes)));
-}
-
-export interface Wait {
-  readonly reader: Reader;
-  readonly inquiries: readonly Inquiry[];
-  /** Default: the reader's `lagMs`. */
-  readonly patienceMs?: number;
-  /** Called before each pause. */
-  readonly onWait?: (leftMs: number) => void;
-}
-
-/**
- * Asks until nothing is pending, or the pending writes have not become fewer for `patienceMs`.
- * @returns false if it gave up while they were still becoming fewer
- */
-export async function drain(wait: Wait, pending: Pending): Promise<boolean> {
-  const { reader, inquiries, patienceMs = reader.lagMs, onWait } = wait;
-  let fewest = Number.POSITIVE_INFINITY;
-  let progressAt = 0;
-  let deadline = Number.POSITIVE_INFINITY;
-  for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
-    const began = reader.now();
-    await askAll(inquiries, pending);
-    const left = inquiries.reduce((sum, inquiry) => sum + pending(inquiry).length, 0);
-    if (left < fewest) progressAt = reader.now();
-    fewest = Math.min(fewest, left);
-    if (left === 0 || reader.isClosed() || began >= progressAt + patienceMs) return true;
-    deadline = Math.min(deadline, reader.now() + DRAINS_MAX * patienceMs);
-    if (progressAt > deadline) return false;
-    onWait?.(Math.max(0, progressAt + patienceMs - reader.now()));
-    await reader.pause(pauseMs);
+  async #askListing(writes: readonly Write[]): Promise<void> {
+    const exchange = await this.#send(writes[0] ?? NO_WRITE);
+    const { reply, failure } = exchange;
+    const outline = outlineOf(this.read, exchange, this.#reader, (path, text) =>
+      this.#reduction.textOf(path, text, NO_WRITE),
+    );
+    const tree = reply !== null && failure === null ? treeOf(reply) : undefined;
+    const rows = tree === undefined ? [] : this.#reduction.ofListing(tree, writes);
+    for (const [index, { id }] of writes.entries())
+      this.#keep(id, { ...outline, values: rows[index] ?? [] });
+    if (tree === undefined) return;
+    const before = this.listing.counts;
+    const counts = countsOf(idsIn(reply?.body ?? ""));
+    const hasNew = [...counts.keys()].some((id) => !before.has(id));
+    this.hasDisplaced ||= hasNew && [...before.keys()].some((id) => !counts.has(id));
+    this.listing = { counts, rows: rowsIn(tree) || counts.size };
   }
-}
 
-/** Waits until each read shows something of these writes. */
-export function awaitShown(wait: Wait, writes: readonly Write[]): Promise<boolean> {
-  return drain(wait, (inquiry) => writes.filter((it) => inquiry.canAsk(it) && !inquiry.shows(it)));
-}
+  #keep(id: number, answer: ReadAnswer): void {
+    const earlier = id === NO_WRITE.id ? undefined : this.#earlier.get(id);
+    const before = this.answers.get(id);
+    this.answers.set(id, answer);
+    if (earlier === undefined || before === undefined || before.status === null) return;
+    if (JSON.stringify(before) === JSON.stringify(answer)) return;
+    // A reply that changes with every reading must not crowd out its later stages.
+    const place = earlier.length < WATCHED.answers ? earlier.length : this.#leastTelling(earlier);
+    earlier.splice(place, 1);
+    earlier.push(before);
+  }
 
-export function distinct(answers: readonly ReadAnswer[]): readonly ReadAnswer[] {
-  const keyOf = ({ status, holds, count, isEmpty }: ReadAnswer): string =>
-    [status, holds, count, isEmpty].join();
-  return [...new Map(answers.map((answer) => [keyOf(answer), answer])).values()];
+  /** The place of the earlier answer that differs least from the one before it. */
+  #leastTelling(earlier: readonly ReadAnswer[]): number {
+    const texts = earlier.map(({ values }) => new Set(values.map((it) => JSON.stringify(it))));
+    const news = texts.map((own, index) => [...own].filter((it) => !texts[index - 1]?.has(it)));
+    return news.reduce(
+      (least, own, index) => (own.length <= (news[least]?.length ?? 0) ? index : least),
+      1,
+    );
+  }
 }

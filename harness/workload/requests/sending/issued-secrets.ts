@@ -3,7 +3,12 @@
  * them hidden. A credential is named like one, or is opaque and not named like an id. Dates, URLs,
  * ids and wording stay visible, since a reader needs them to follow a quoted exchange.
  */
-import { addSecret, isWording } from "../../../support/secrets.ts";
+import {
+  addSecret,
+  addSecretPattern,
+  isWording,
+  literalPattern,
+} from "../../../support/secrets.ts";
 import { isSecretName } from "../syntax/credentials.ts";
 import { entriesOf, jsonOf } from "../syntax/json.ts";
 import type { Request } from "../syntax/request.ts";
@@ -18,6 +23,9 @@ const ID_NAME = /(^|[_.-])(([ug]u)?ids?|ID|pk|slug|etag)$|[a-z](Id|ID|[UG]uid)s?
 /** Those that `isSecretName` leaves out, since they mean a login only in a reply to the setup. */
 const SESSION_NAME = /(^|[_.-])(sid|access|refresh)$|sess|[cx]srf|jwt|nonce|cookie/i;
 
+/** The names of the cookies that replies after the setup have set. */
+const renewed = new Set<string>();
+
 /** @param sent every request of the file */
 export function hideIssuedSecrets({ reply, picked }: Exchange, sent: readonly Request[]): void {
   const found = reply === null ? [] : secretsInJson(jsonOf(reply), "");
@@ -31,8 +39,19 @@ export function hideIssuedSecrets({ reply, picked }: Exchange, sent: readonly Re
 
 /** A short cookie may hold a setting, such as a language. */
 export function hideIssuedCookie(name: string, value: string): void {
-  const isSetting = value.length < UNUSED_LENGTH_MIN && isWording(value);
-  if (isCredentialName(name) || !isSetting) addSecret(value);
+  if (isCredentialCookie(name, value)) addSecret(value);
+}
+
+/** An application may renew a cookie with every reply, so one pattern stands for all its values. */
+export function hideRenewedCookie(name: string, value: string): void {
+  if (renewed.has(name) || !isCredentialCookie(name, value)) return;
+  renewed.add(name);
+  const source = String.raw`(?<=(?<![\w-])${literalPattern(name)}=)[^;\s"'\\]+`;
+  addSecretPattern({ source, flags: "g" });
+}
+
+function isCredentialCookie(name: string, value: string): boolean {
+  return isCredentialName(name) || value.length >= UNUSED_LENGTH_MIN || !isWording(value);
 }
 
 function isCredentialName(name: string): boolean {

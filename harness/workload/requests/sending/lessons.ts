@@ -1,19 +1,17 @@
 /** What proof.ts learns about an application before any fault. It is plain data, for setup-record.ts. */
+import { NO_CONTROLS } from "../../../record/packed-reads.ts";
 import type { ReadDescription } from "../../../record/request-details.ts";
-import type { Read } from "../syntax/request.ts";
-import type { Sample } from "./reply-shape.ts";
+import type { RequestFile } from "../syntax/file.ts";
+import type { Request } from "../syntax/request.ts";
 
 /** How one read behaves. */
 export interface Habits {
-  /** For the history. */
+  /** For the history. It has no answers from after the faults. */
   description: ReadDescription;
-  /**
-   * Its failures for an id that was never written, and for a write without its last request. Each
-   * has two samples.
-   */
-  readonly absentReplies: (readonly [Sample, Sample])[];
   /** Several writes have one address, as in a batch. */
   sharesAddresses?: boolean;
+  /** Its reply for one write names others too, as a listing does. */
+  namesOthers?: boolean;
 }
 
 export interface Lessons {
@@ -21,16 +19,24 @@ export interface Lessons {
   storedAt?: readonly string[];
   /** The reply to a write repeats the id. */
   repeatsId: boolean;
-  /** A page repeats this many of the newest writes, so a write is counted after as many others. */
-  newest: number;
+  /** The reply to a write is a 202, so its work is still to be done. */
+  isDeferred: boolean;
   /** In the order of the file's reads. */
   readonly habits: readonly Habits[];
 }
 
-export function noLessons(reads: readonly Read[]): Lessons {
-  const habits = reads.map(({ name, at, by, rules, allows }) => ({
-    description: { name, at, by, expects: rules, ...(allows && { allows }), proof: { whole: [] } },
-    absentReplies: [],
-  }));
-  return { repeatsId: false, newest: 0, habits };
+export function noLessons({ reads, write, origins }: RequestFile): Lessons {
+  const hostOf = ({ at }: Request): string | undefined => {
+    const origin = origins.find((line) => line.at === at);
+    return origin && new URL(origin.text).host;
+  };
+  const habits = reads.map((read): Habits => {
+    const { name, at, by, rules, allows } = read;
+    const service = hostOf(read) === hostOf(write) ? undefined : hostOf(read);
+    const proof = { whole: [], young: [], unwritten: [], cut: [] };
+    const optional = { ...(service && { service }), ...(allows && { allows }) };
+    const empty = { proof, controls: NO_CONTROLS, answers: {}, notes: {} };
+    return { description: { name, at, by, expects: rules, ...optional, ...empty } };
+  });
+  return { repeatsId: false, isDeferred: false, habits };
 }

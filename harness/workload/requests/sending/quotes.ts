@@ -31,8 +31,7 @@ export function clipped(line: string): string {
 }
 
 function isSecret(part: Part): boolean {
-  if (part.from === "write") return isSecretName(part.path);
-  return part.from === "environment" || part.from === "setup";
+  return "pick" in part ? isSecretName(part.path) : part.from === "environment";
 }
 
 /**
@@ -71,11 +70,12 @@ function describeBytes(bytes: Buffer): string {
 }
 
 /** The path and the start of each value that breaks an `@expect`. */
-export function valuesAgainstRules(
-  { request, reply }: Exchange,
+function valuesAgainstRules(
+  exchange: Exchange,
   reader: Reader,
 ): readonly (readonly [string, string])[] {
-  const broken = reply === null ? [] : brokenFields(reply, request.expectation);
+  const { request, reply } = exchange;
+  const broken = reply === null ? [] : brokenFields(reply, request.expectation, exchange);
   return broken.map(([path, value]) => [
     path,
     isSecretName(path) ? HIDDEN : cleaned(value, reader).slice(0, LEAD),

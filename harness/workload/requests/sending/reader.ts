@@ -1,7 +1,8 @@
 /** What the proof and the read-back of a `.http` request file need to send requests of their own. */
+import pMap from "p-map";
 import type { HttpSender } from "../../clients/http.ts";
+import { nextId } from "../ids.ts";
 import type { Application, Write } from "./application.ts";
-import { nextId } from "./ids.ts";
 
 /** An application to read from, with the connection and clock to use. */
 export interface Reader {
@@ -24,6 +25,8 @@ export interface Reader {
   hideSecrets(text: string): string;
 }
 
+/** How long a write may take to appear without a fault, unless the user has set `drainMs`. */
+export const LAG_MS = 10_000;
 /** Generous, because these reads measure no downtime, and a long listing is slow. */
 export const READ_TIMEOUT_MS = 10_000;
 /** The pause before another write, after one that failed. */
@@ -31,16 +34,31 @@ export const RETRY_MS = 500;
 /** Few enough for an application with a small connection pool. */
 export const IN_FLIGHT = 8;
 
-export async function inParallel<Item>(
-  items: readonly Item[],
-  act: (item: Item) => Promise<void>,
-  lanes = IN_FLIGHT,
-): Promise<void> {
-  const left = items.values();
-  const lane = async (): Promise<void> => {
-    for (const item of left) await act(item);
+/**
+ * Sends new writes, several at a time unless the application is emulated. Each is sent once.
+ * `refused` has those with a reply that is no acknowledgement.
+ */
+export async function writeTogether(
+  reader: Reader,
+  count: number,
+  untilMs = Number.POSITIVE_INFINITY,
+): Promise<{ readonly acknowledged: readonly Write[]; readonly refused: readonly Write[] }> {
+  const { application, via } = reader;
+  const acknowledged: Write[] = [];
+  const refused: Write[] = [];
+  const writeOne = async (): Promise<void> => {
+    if (reader.isClosed() || reader.now() >= untilMs) return;
+    const { id, picked, drawn, doubt, failure, reply, request } = await application.write(
+      via,
+      nextId(),
+    );
+    if (failure === null) acknowledged.push({ id, picked, drawn, doubt });
+    else if (reply !== null && request === application.file.write)
+      refused.push({ id, picked, drawn, isOpen: true });
   };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  const concurrency = reader.isEmulated === true ? 1 : IN_FLIGHT;
+  await pMap(Array.from({ length: count }), writeOne, { concurrency });
+  return { acknowledged, refused };
 }
 
 /** Writes in turn until `count` are acknowledged, or none has been for the reader's `lagMs`. */

@@ -19,6 +19,8 @@ export interface SetupRecord {
   readonly drawn: readonly string[];
   /** For each request of the setup: its reply, after those that redirected it. */
   readonly replies: HttpReply[][];
+  /** How requests without a valid login were refused, and to which pages they were redirected. */
+  readonly refusals: { statuses: readonly number[]; pages: readonly string[] };
   /** Of a proof before a restart. A write and its reads must show that the setup has survived. */
   readonly lessons?: Lessons | undefined;
 }

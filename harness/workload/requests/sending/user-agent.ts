@@ -7,7 +7,7 @@ import type { RequestFile } from "../syntax/file.ts";
 import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "../syntax/request.ts";
 import { render } from "../syntax/variables.ts";
 import type { Cookies } from "./cookies.ts";
-import { hideIssuedCookie } from "./issued-secrets.ts";
+import { hideIssuedCookie, hideRenewedCookie } from "./issued-secrets.ts";
 
 const REDIRECTS_MAX = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
@@ -91,8 +91,8 @@ export class UserAgent {
     const reply = await via.send({ ...message, url, headers });
     if ("error" in reply) return reply;
     const stored = await jar.store(reply.headers["set-cookie"] ?? [], site);
-    if (this.#file.setup.includes(request))
-      for (const { key, value } of stored) hideIssuedCookie(key, value);
+    const hide = this.#file.setup.includes(request) ? hideIssuedCookie : hideRenewedCookie;
+    for (const { key, value } of stored) hide(key, value);
     return reply;
   }
 }

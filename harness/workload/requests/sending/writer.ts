@@ -4,6 +4,8 @@
  * attempt. A retry is an operation of its own in the history, so downtime is measured by first
  * attempts alone.
  */
+import pMap from "p-map";
+import { invariant } from "../../../../node/core/invariant.ts";
 import { counted } from "../../../check/shared/wording.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../../rig/connection.ts";
@@ -38,6 +40,12 @@ interface Unacknowledged {
   retriesBesideService: number;
   /** When a reply first asked for another attempt. */
   deferredMs?: number;
+  /** An attempt has asked for a retry, so the client does not give the write up before the end. */
+  isRetried?: true;
+  /** It first failed before the faults began. `refused`: with a reply. */
+  beforeFaults?: "refused" | "unanswered";
+  /** When the read-back may retry it again. */
+  dueMs?: number;
 }
 
 export class Writer {
@@ -51,19 +59,50 @@ export class Writer {
   readonly #slot: Slot | undefined;
   #session: SystemSession | undefined;
   readonly #running = new Set<Promise<unknown>>();
-  /** `finishing` leaves deferred writes waiting, and `outlasting` retries only those. */
-  #state: "running" | "finishing" | "outlasting" | "closed" = "running";
+  readonly #acknowledgedById = new Map<number, Write>();
+  /**
+   * `finishing` leaves deferred writes waiting, and `outlasting` retries only those. In `reading`,
+   * the read-back decides when to retry.
+   */
+  #state: "running" | "finishing" | "outlasting" | "reading" | "closed" = "running";
 
   constructor(setting: WriterSetting) {
     this.#setting = setting;
     this.#slot = setting.recorder && createSlotPool(setting.recorder);
   }
 
-  /** The writes without an acknowledgement that may be stored in full. */
+  /** The writes without an acknowledgement that may have reached the application. */
   get open(): readonly Write[] {
-    return [...this.#unacknowledged.values()]
-      .filter(({ submission }) => submission.mayBeComplete)
-      .map(({ submission: { id, picked, log } }) => ({ id, picked, log, isOpen: true }));
+    return [...this.#unacknowledged.keys()].map((id) => this.writeOf(id));
+  }
+
+  get sent(): readonly Write[] {
+    return [...this.acknowledged, ...this.open];
+  }
+
+  get refusedBeforeFaults(): readonly Write[] {
+    const isRefused = ({ id, isCut }: Write): boolean =>
+      !isCut && this.#unacknowledged.get(id)?.beforeFaults === "refused";
+    return this.open.filter(isRefused);
+  }
+
+  /** One of `sent`, as it is now. */
+  writeOf(id: number): Write {
+    const acknowledged = this.#acknowledgedById.get(id);
+    if (acknowledged !== undefined) return acknowledged;
+    const open = this.#unacknowledged.get(id);
+    invariant(open !== undefined, "a write that was sent is acknowledged or open");
+    const { picked, drawn, log, mayBeComplete } = open.submission;
+    const isRetried = open.isRetried === true && open.beforeFaults === undefined;
+    return { id, picked, drawn, log, isOpen: true, isCut: !mayBeComplete, isRetried };
+  }
+
+  /** Call it when the faults begin. No fault has caused what has failed until then. */
+  beginFaults(): void {
+    for (const write of this.#unacknowledged.values()) {
+      const last = write.submission.log.at(-1);
+      if (last?.failure) write.beforeFaults ??= last.reply === null ? "unanswered" : "refused";
+    }
   }
 
   /** Sends a new write, or the rest of one that has failed. */
@@ -78,7 +117,10 @@ export class Writer {
     const { failure, picked, doubt } = exchange;
     if (failure === null) {
       this.#unacknowledged.delete(id);
-      this.acknowledged.push({ id, picked, doubt, log: submission.log, atMs: reader.now() });
+      const { drawn, log } = submission;
+      const acknowledged = { id, picked, drawn, doubt, log, atMs: reader.now() };
+      this.acknowledged.push(acknowledged);
+      this.#acknowledgedById.set(id, acknowledged);
       this.#setting.onAcknowledged();
       return { kind: "ok", value: null };
     }
@@ -88,13 +130,20 @@ export class Writer {
     const dueMs = exchange.request.flags.includes("retry")
       ? this.#nextAttempt(exchange, write, isRefused)
       : undefined;
-    if (dueMs !== undefined && this.#slot !== undefined) this.#due.set(id, dueMs);
-    else if (isRefused) this.#unacknowledged.delete(id);
+    if (dueMs !== undefined && this.#slot !== undefined) {
+      this.#due.set(id, dueMs);
+      write.isRetried = true;
+    } else if (isRefused) this.#unacknowledged.delete(id);
     this.#startLanes();
     const isCut = failure.kind === "info" && !submission.mayBeComplete;
-    const { isLoggedOut } = exchange;
-    const details = { ...(isCut && { isCut }), ...(isLoggedOut && { isLoggedOut }) };
-    return isCut || isLoggedOut ? { ...failure, details } : failure;
+    const { isLoggedOut, reply } = exchange;
+    const status = earlier === undefined ? undefined : reply?.status;
+    const details = {
+      ...(isCut && { isCut }),
+      ...(isLoggedOut && { isLoggedOut }),
+      ...(status && { status }),
+    };
+    return Object.keys(details).length > 0 ? { ...failure, details } : failure;
   }
 
   /** Gives each unanswered write one more attempt. No retry is in flight afterwards. */
@@ -108,22 +157,48 @@ export class Writer {
     this.#session = undefined;
   }
 
-  /** Retries the deferred writes until each has a final reply, or its time is up. Call it last. */
+  /**
+   * Retries each write once more, and a deferred one until it has a final reply or its time is up.
+   * Call it before the read-back.
+   */
   async outlastLocks(onProgress: (line: string) => void): Promise<void> {
     const { lockMs } = this.#setting;
-    if (this.#state !== "closed" && this.#due.size > 0) {
+    if (this.#state === "closed") return;
+    this.#state = "outlasting";
+    await this.#retryEach(this.open.filter(({ id }) => !this.#due.has(id)));
+    if (this.#due.size > 0) {
       const writes = counted(this.#due.size, "write");
       onProgress(`retrying ${writes} that the application defers, for up to ${lockMs / 1_000} s`);
-      this.#state = "outlasting";
       this.#startLanes();
       await Promise.all(this.#running);
     }
-    const left = [...this.#unacknowledged.values()].filter((it) => it.deferredMs !== undefined);
-    if (left.length > 0)
-      onProgress(
-        `warning: the retries of ${counted(left.length, "write")} were never acknowledged. If a 409 means "already stored", add # @expect status 2xx 409`,
-      );
-    this.close();
+    if (!this.#setting.reader.isClosed()) this.#state = "reading";
+  }
+
+  /** Retries those of these writes whose back-off has ended. Resolves to the acknowledged ones. */
+  retryDue(writes: readonly Write[]): Promise<readonly Write[]> {
+    const nowMs = this.#setting.reader.now();
+    return this.#retryEach(
+      writes.filter(({ id }) => (this.#unacknowledged.get(id)?.dueMs ?? 0) <= nowMs),
+    );
+  }
+
+  /** The last retry of each write, after the wait. Resolves to the acknowledged ones. */
+  retryAll(): Promise<readonly Write[]> {
+    return this.#retryEach(this.open);
+  }
+
+  async #retryEach(writes: readonly Write[]): Promise<readonly Write[]> {
+    const slot = this.#slot;
+    const retried = writes.filter(({ isRetried }) => isRetried);
+    const retry = async ({ id }: Write): Promise<void> => {
+      if (slot === undefined || this.#state === "closed") return;
+      await this.#retry(slot, id);
+      const write = this.#unacknowledged.get(id);
+      if (write !== undefined) write.dueMs = this.#setting.reader.now() + BACK_OFF_MAX_MS;
+    };
+    await pMap(retried, retry, { concurrency: IN_FLIGHT });
+    return retried.flatMap(({ id }) => this.#acknowledgedById.get(id) ?? []);
   }
 
   close(): void {
@@ -139,7 +214,7 @@ export class Writer {
     isRefused: boolean,
   ): number | null | undefined {
     const { reader, lockMs } = this.#setting;
-    if (this.#state === "closed") return undefined;
+    if (this.#state === "closed" || this.#state === "reading") return undefined;
     const askedMs = retryAfterOf(reply);
     if (askedMs !== undefined || TRY_AGAIN.includes(reply?.status)) {
       write.deferredMs ??= reader.now();
@@ -149,6 +224,7 @@ export class Writer {
     }
     const isUnanswered = reply === null || reply.status >= 500 || isLoggedOut === true;
     const hasAttemptsLeft = this.#state === "running" && write.retriesBesideService < RETRIES_MAX;
+    if (isUnanswered && !isRefused && this.#slot !== undefined) write.isRetried = true;
     // A write that never arrived is no different from a new one.
     return isUnanswered && hasAttemptsLeft && !isRefused ? null : undefined;
   }

@@ -3,7 +3,7 @@
  * without a top-level `errors`, which is how GraphQL reports a failure. A request's `# @expect`
  * lines state any other rule.
  */
-import { USUAL_STATUS } from "../../../check/requests/showing.ts";
+import { USUAL_STATUS } from "../../../check/requests/answers.ts";
 import type { HttpReply } from "../../clients/http.ts";
 import { type Condition, compileCondition, type Sent } from "./conditions.ts";
 import { entriesOf, jsonOf, valueAt } from "./json.ts";
@@ -63,21 +63,17 @@ export function objectionTo(
   return failure === undefined ? null : `status ${status} ${failure}`;
 }
 
-/**
- * The path and the value of each field that breaks a condition.
- * @param sent without it, the conditions that have a variable are left out
- */
+/** The path and the value of each field that breaks a condition. */
 export function brokenFields(
   reply: HttpReply,
   { conditions }: Expectation,
-  sent?: Sent,
+  sent: Sent,
 ): readonly (readonly [string, string])[] {
-  return conditions.flatMap(({ field, holds, parts }) => {
-    const isKnown = sent !== undefined || parts.every(({ from }) => from === "file");
-    if (field === undefined || !isKnown || holds(reply, sent ?? { id: 0, values: new Map() }))
-      return [];
-    return [[field.path, field.read(reply) ?? "null"] as const];
-  });
+  return conditions.flatMap(({ field, holds }) =>
+    field === undefined || holds(reply, sent)
+      ? []
+      : [[field.path, field.read(reply) ?? "null"] as const],
+  );
 }
 
 /**

@@ -234,7 +234,7 @@ function refuseLookUp(setup: readonly Request[], ofWrite: readonly Request[]): v
   );
   if (lookUp === undefined) return;
   const why = `only a read refers to this request, so it is sent once, before any write, and its {{id}} is that of no write`;
-  const hint = "To send it for each write, name it read-…. To send it once, name it setup-….";
+  const hint = "Let the read use {{id}} or the write's reply. To send this once, name it setup-….";
   throw mistake(lookUp, why, hint);
 }
 

@@ -4,7 +4,6 @@
  * setup could create a second bucket or project, which would hide the writes in the first.
  */
 import type { HttpReply } from "../../clients/http.ts";
-import { isSuccess } from "./expectations.ts";
 import { isLoginPage } from "./redirects.ts";
 import type { Request } from "./request.ts";
 import { nameOf } from "./roles.ts";
@@ -12,14 +11,14 @@ import { type Part, render } from "./variables.ts";
 
 const CREDENTIAL = /token|nonce|[cx]srf|session|jwt|auth(?!or(?!iz))|api.?key|secret|ticket/i;
 const PASSWORD = /passw|pwd/i;
-/** 419 and 440 are what Laravel and IIS reply to an expired session. */
+/**
+ * These concern a login by definition; 419 and 440 are Laravel's and IIS's. The proof cannot let a
+ * login expire, so it may never see them.
+ */
 const EXPIRED_STATUSES = [401, 403, 419, 440];
-/** How a GraphQL server reports it, with status 200. */
-const EXPIRED_ERROR = /unauthenticated|unauthori[sz]ed|expired|invalid[ _-](?:jwt|token)/i;
 
 /** @param reply one that did not mean success */
-export function showsExpiredLogin({ status, body }: HttpReply): boolean {
-  if (isSuccess(status)) return EXPIRED_ERROR.test(body);
+export function showsExpiredLogin({ status }: HttpReply): boolean {
   return EXPIRED_STATUSES.includes(status) || (status >= 300 && status < 400);
 }
 

@@ -1,14 +1,19 @@
 /**
  * Interprets the redirects with which an HTML form replies to a write. A form acknowledges a write
  * with a redirect, and refuses one with a redirect too: to the login page, or back to the form.
- * Before any fault, proof.ts learns where the stored writes lead.
+ * Before any fault, the proof learns where stored writes lead, and where those without a login do.
  */
 import type { HttpReply } from "../../clients/http.ts";
 
 const LOGIN_PAGE = /(?<![a-z])(?:log[-_]?[io]n|sign[-_]?in|sso|oauth2?|authorize)(?![a-z])/i;
 
 export function isLoginPage(location: string): boolean {
-  return LOGIN_PAGE.test(location.split("?")[0] ?? "");
+  return LOGIN_PAGE.test(pageOf(location));
+}
+
+/** A location without its query, fragment and `;jsessionid`. */
+export function pageOf(location: string): string {
+  return location.split(/[?#;]/)[0] ?? "";
 }
 
 /** Where the reply sends a browser after a form. Undefined for any other reply. */

@@ -53,7 +53,12 @@ await t.test("JUnit names are unique, and only a suite counts skipped cases", as
 
 await t.test("a pass with an expected violation or an outage by design says so", async (t) => {
   const checks = [
-    { name: "durability", verdict: "pass", code: "violated-as-expected", why: "violated as expected: 3 lost" },
+    {
+      name: "durability",
+      verdict: "pass",
+      code: "violated-as-expected",
+      why: "violated as expected: 3 lost",
+    },
   ] as const;
   const unavailableByDesign = [{ fromMs: 0, durationMs: 300, why: "no storage" }];
   const runs = [entry(300, { checks, unavailableByDesign })];

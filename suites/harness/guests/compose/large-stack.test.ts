@@ -6,7 +6,10 @@ import { planPorts } from "../../../../harness/guests/compose/plan/ports.ts";
 import { guestOf, POSTGRES } from "../../../support/compose-guest.ts";
 
 function manifestWith(workers: number): ReturnType<typeof manifestOf> {
-  const names = Array.from({ length: workers }, (_, index) => [`order-consumer-${index}`, {}]);
+  const names = Array.from(
+    { length: workers },
+    (_, index) => [`order-consumer-${index}`, {}] as const,
+  );
   const guest = guestOf({ db: {}, ...Object.fromEntries(names) }, { images: { db: POSTGRES } });
   return manifestOf(guest, planPorts(guest, "", []));
 }

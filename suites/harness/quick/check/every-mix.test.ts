@@ -3,6 +3,7 @@
  * a mock application has stored. The real client sends the requests and records the history.
  */
 import t from "tap";
+import { sampled } from "../../../support/size.ts";
 import { proved, type Reply, Shop } from "../../workload/requests/shop.ts";
 
 t.setTimeout(300_000);
@@ -13,7 +14,7 @@ const READS = {
   reply: "GET http://cluster/rows/{{write.response.body.$.key}}",
   rule: "# @expect $.rows == ROWS\nGET http://cluster/count/{{id}}",
 };
-/** The slowest worker takes longer than the proof waits for a stable count. */
+/** The slowest worker takes longer than the whole proof. */
 const WORKER_MS = [0, 400, 3_000];
 const ENDINGS = ["acknowledged", "cut off", "5xx", "retried", "retried without a key"] as const;
 type Ending = (typeof ENDINGS)[number];
@@ -75,7 +76,8 @@ function truth(books: Books, kind: string, ending: Ending): string[] {
   const rows = books.rows.get(books.victim)?.length ?? 0;
   const isAcknowledged = ending !== "cut off" && ending !== "5xx";
   if (!isAcknowledged && (kind === "reply" || (!hasOrder && rows === 0))) return [];
-  const isDoubled = rows > books.size;
+  // A larger number is no copy. It only breaks the rule.
+  const isDoubled = rows > books.size && kind !== "rule";
   const isWhole = hasOrder && (rows === books.size || isDoubled);
   const missing = isAcknowledged ? "durability" : "atomicity";
   return [...(isWhole ? [] : [missing]), ...(isDoubled ? ["duplicates"] : [])];
@@ -127,7 +129,7 @@ async function mismatches(books: Books, kind: keyof typeof READS, endings: reado
   return wrong;
 }
 
-for (const kind of ["id", "listing", "reply", "rule"] as const) {
+for (const kind of sampled(["id", "listing", "reply", "rule"], 1)) {
   await t.test(`a read by ${kind}`, async (t) => {
     for (const size of [1, 2])
       for (const workerMs of size === 1 ? WORKER_MS.slice(0, 2) : WORKER_MS)

@@ -1,5 +1,6 @@
 /**
- * Holds the checks of a request file against a naive checker, on seeded histories. The naive one
+ * Holds the checks of a request file against a naive checker, on seeded histories in the format
+ * of release 0.11.0. The naive one
  * knows what the generated application stored, and when its queues delivered it.
  */
 import t from "tap";
@@ -7,7 +8,8 @@ import { checkDurability } from "../../../../harness/check/durability/durability
 import { interruptedWrites } from "../../../../harness/check/durability/interrupted.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
-import { parseHistoryLine } from "../../../../harness/record/parse.ts";
+import type { HistoryLine } from "../../../../harness/record/types.ts";
+import { withRestatedRequests } from "../../../../harness/record/upgrade/requests.ts";
 import { sized } from "../../../support/size.ts";
 import { generate, type Run, type Stored } from "./request-histories.ts";
 
@@ -49,8 +51,7 @@ function naive(run: Run) {
 }
 
 function checked({ lines, events }: Run): ReturnType<typeof naive> {
-  const stored = lines.map((line) => parseHistoryLine(JSON.parse(JSON.stringify(line))));
-  const operations = operationsOf(stored.flatMap((line) => (line.ok ? line.value : [])));
+  const operations = operationsOf(withRestatedRequests(lines) as HistoryLine[]);
   const checks = checkRequestFile(operations, events);
   const failures = (name: string): number => {
     const { verdict, why = "" } = checks.find((check) => check.name === name) ?? {};

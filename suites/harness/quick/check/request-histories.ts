@@ -18,7 +18,9 @@ export interface Stored {
 }
 
 interface Setting {
-  readonly reads: readonly (ReadDescription & { readonly mentions: number })[];
+  readonly reads: readonly (Pick<ReadDescription, "name" | "at" | "by"> & {
+    readonly mentions: number;
+  })[];
   readonly faults: readonly number[];
   readonly readAt: number;
   readonly retries: boolean;

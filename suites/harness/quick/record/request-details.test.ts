@@ -1,30 +1,66 @@
 /** On real beds the checks read the history from its file, so the file must keep all they need. */
 import { join } from "node:path";
 import t from "tap";
+import { NO_CONTROLS, packReads, unpackReads } from "../../../../harness/record/packed-reads.ts";
 import { readHistory } from "../../../../harness/record/reader.ts";
+import type { ReadDescription } from "../../../../harness/record/request-details.ts";
 import type { HistoryLine } from "../../../../harness/record/types.ts";
 import { openHistory } from "../../../../harness/record/writer.ts";
 
-const write = { type: "invoke", f: "write", key: "7", value: "7", role: "load" } as const;
-const read = { type: "invoke", f: "read", key: "7", value: null, role: "readback" } as const;
-const details = {
-  reads: [{ name: "read", at: "requests.http:8", by: "id" }],
-  shown: { read: 1, "read-card": 0 },
-} as const;
-const LINES: readonly HistoryLine[] = [
-  { type: "header", schema: 2, scenario: "mine", seed: 1 },
-  { ...write, at: 1, process: 1, op: 1, isRetry: true },
-  { type: "info", at: 2, process: 1, op: 1, error: "TIMEOUT", details: { isCut: true } },
-  { ...read, at: 3, process: 2, op: 2 },
-  { type: "ok", at: 4, process: 2, op: 2, value: null, details },
-  { ...read, at: 5, process: 2, op: 3 },
-  { type: "fail", at: 6, process: 2, op: 3, error: "500", details: { shown: { read: null } } },
-];
+const whole = {
+  status: 200,
+  holds: [true],
+  values: [{ path: "$.id", value: "{{id}}", count: 1, ids: 1 }],
+};
+const READ: ReadDescription = {
+  name: "read",
+  at: "requests.http:8",
+  by: "id",
+  expects: ["2xx"],
+  proof: {
+    whole: [whole],
+    young: [],
+    unwritten: [{ status: 404, holds: [false], values: [] }],
+    cut: [],
+  },
+  controls: { ...NO_CONTROLS, fresh: [whole] },
+  answers: { 7: whole },
+  notes: {},
+};
+const packed = packReads([READ]);
 
-await t.test("a stored history keeps a request file's retries and reads", async (t) => {
+function stored(parts: typeof packed) {
+  const readBack = { ...parts, refusals: [], retriedToEnd: ["7"], readAt: 3, exchanges: {} };
+  const write = { type: "invoke", f: "write", key: "7", value: "7", role: "load" } as const;
+  const read = {
+    type: "invoke",
+    f: "read",
+    key: "replies",
+    value: null,
+    role: "readback",
+  } as const;
+  const lines: readonly HistoryLine[] = [
+    { type: "header", schema: 2, scenario: "mine", seed: 1 },
+    { ...write, at: 1, process: 1, op: 1, isRetry: true },
+    { type: "info", at: 2, process: 1, op: 1, error: "423", details: { isCut: true, status: 423 } },
+    { ...read, at: 3, process: 2, op: 2 },
+    { type: "ok", at: 4, process: 2, op: 2, value: null, details: { readBack } },
+  ];
   const path = join(t.testdir(), "history.ndjson");
   const history = openHistory(path);
-  for (const line of LINES) history.write(line);
+  for (const line of lines) history.write(line);
   history.close();
-  t.same(readHistory(path).lines, LINES);
+  return { path, lines };
+}
+
+await t.test("a stored history keeps a request file's retries and reads", async (t) => {
+  const { path, lines } = stored(packed);
+  t.same(readHistory(path).lines, lines);
+  t.same(unpackReads(packed), [READ]);
+  t.equal(packed.answers.length, 2, "each distinct answer once");
+});
+
+await t.test("an index that leads nowhere is refused with its line", async (t) => {
+  const { path } = stored({ ...packed, values: [] });
+  t.throws(() => readHistory(path), { code: "BAD_RECORD", message: /5.*"details"/ });
 });

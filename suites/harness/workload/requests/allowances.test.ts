@@ -177,19 +177,32 @@ await t.test("a failure prints the line that settles it", async (t) => {
   );
 });
 
-await t.test(
-  "a retry that is acknowledged after the last fault is held to the promise",
-  async (t) => {
+await t.test("a write that a fault interrupted has age 0, whenever its retry ends", async (t) => {
+  const judged = async (isInterrupted: boolean) => {
     const shop = new Ledger();
-    const load = await proved(t, shop, ledgerFile(BY_ID, `# @retry\n${LOSS}`));
+    const file = above("read-ledger", "# @allow loss 5s").replace(
+      "# @name write\n",
+      "$&# @retry\n",
+    );
+    const load = await proved(t, shop, file);
     await load.write(1);
     load.skip(60_000);
-    shop.next.push([[], null], [[], [201]]);
+    const { handle } = shop;
+    shop.handle = (request, usual) => {
+      shop.handle = handle;
+      if (isInterrupted) load.fault();
+      return handle(request, usual);
+    };
+    shop.next.push([["orders"], null]);
     await load.write(1);
+    await load.load.finishRetries(Number.MAX_SAFE_INTEGER);
+    load.skip(20_000);
     load.fault();
-    t.match(await load.judge(), { durability: /^fail/, stories: [{ allow: undefined }] });
-  },
-);
+    return (await load.judge()).durability;
+  };
+  t.match(await judged(true), /^pass: @allow accepts 1 lost write/);
+  t.match(await judged(false), /^fail/);
+});
 
 await t.test("an @allow that cannot be honoured is refused with its line", async (t) => {
   for (const [text, message] of [

@@ -21,7 +21,9 @@ async function damaged(
     replies.set(body, usual(body));
     return [201];
   });
-  const load = await proved(t, shop, WRITE + read(rule), FAST);
+  // The proof's writes are then older at its end than a new write at its first reading.
+  const extraMs = () => 100 * shop.seen.length;
+  const load = await proved(t, shop, WRITE + read(rule), { ...FAST, extraMs });
   await load.write(2);
   const { handle } = shop;
   shop.handle = (request, reply) => (handle(request, reply) && isOpen ? null : [201]);
@@ -32,9 +34,10 @@ async function damaged(
   return load.judge();
 }
 
-await t.test("a broken @expect is a miss, unless it counts too many", async (t) => {
+await t.test("a broken @expect is a miss, unless @undone describes the reply", async (t) => {
   const done = (id: string): Reply => [200, { id, state: "done", count: 1, step: "sent" }];
-  const rules = "$.state == done\n# @expect $.count == 1\n# @expect $.step == sent";
+  const rules =
+    "$.state == done\n# @expect $.count == 1\n# @expect $.step == sent\n# @undone $.count == 0";
   const judged = (changes: (id: string) => object, isOpen = false) =>
     damaged(
       rules,
@@ -44,7 +47,7 @@ await t.test("a broken @expect is a miss, unless it counts too many", async (t) 
       isOpen,
     );
   t.match(await judged((id) => ({ state: "pending", poll: id })), { lost: 1, duplicates: /^pass/ });
-  t.match(await judged(() => ({ count: 2 })), { lost: 0, duplicates: /^fail/ });
+  t.match(await judged(() => ({ count: 2 })), { lost: 1, duplicates: /^pass/ });
   t.match(await judged(() => ({ state: "cancelled", count: 0, step: "void" }), true), {
     atomicity: /^pass/,
   });
@@ -89,7 +92,7 @@ await t.test("if a fault doubles old and new writes alike, the run does not pass
       replies.get = (id): Reply | undefined => (replies.has(id) ? [200, [id, id]] : undefined);
     },
   );
-  t.match(checks, { durability: /^unknown: .*has the id 2 times/ });
+  t.match(checks, { duplicates: /^fail: 3 of 3/ });
 });
 
 await t.test("a reply of 10 MB can be quoted", async (t) => {

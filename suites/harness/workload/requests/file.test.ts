@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
-import { listingOf, nextId } from "../../../../harness/workload/requests/sending/ids.ts";
+import { idsIn, nextId } from "../../../../harness/workload/requests/ids.ts";
 import { fieldReader } from "../../../../harness/workload/requests/syntax/fields.ts";
 import {
   isRequestFile,
@@ -223,19 +223,10 @@ await t.test("a path gives one value, with all the digits of a 64-bit key", (t) 
   t.end();
 });
 
-await t.test("a listing counts rows, not the places where a row shows its id", (t) => {
+await t.test("an id is found only as a whole number", async (t) => {
   const [a, b, c] = [nextId(), nextId(), nextId()];
-  const counts = (body: unknown) => {
-    const listing = listingOf(typeof body === "string" ? body : JSON.stringify(body));
-    return [a, b, c].map((id) => listing.counts.get(id) ?? 0);
-  };
-  const row = (id: number) => ({ id, item: `tea-${id}`, tags: [id, `${id}`] });
-  t.same(counts({ rows: [a, b, b].map(row), newest: row(b), next: a }), [1, 2, 0]);
-  t.same(counts([row(a)]), [1, 0, 0]);
-  t.same(counts({ w: row(a), x: row(b), y: row(c), z: row(a) }), [2, 1, 1]);
-  t.same(counts(`${a}0 9${b} ${c}123`), [0, 0, 0], "an id inside a longer number is not found");
-  t.same(counts(`a%20${a} \\u0022${b} ${b}`), [1, 2, 0]);
-  t.end();
+  t.same(idsIn(`${a}0 9${b} ${c}123`), []);
+  t.same(idsIn(`a%20${a} \\u0022${b} ${b}`), [a, b, b]);
 });
 
 await t.test("two requests named setup are refused with names that work", async (t) => {

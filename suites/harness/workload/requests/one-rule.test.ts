@@ -1,7 +1,7 @@
 /** Reads that need an `@expect`, and replies that vary without a fault. Each has its control. */
 import t from "tap";
 import { checkHistory } from "../../../../harness/check/history/check-history.ts";
-import { readsOf } from "../../../../harness/check/requests/readings.ts";
+import { readsOf } from "../../../../harness/check/requests/writes.ts";
 import { allOperationsOf, operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
@@ -65,8 +65,8 @@ await t.test("an interrupted write may be cancelled, but only in every read", as
   );
   const file =
     WRITE +
-    read("read", "orders/{{id}}", "$.state == paid") +
-    read("read-payment", "payments/{{id}}", "$.state == captured");
+    read("read", "orders/{{id}}", "$.state == paid\n# @undone $.state == cancelled") +
+    read("read-payment", "payments/{{id}}", "$.state == captured\n# @undone $.state == refunded");
   const { nextRun } = await proved(t, orders.shop, file, FAST);
   const judged = async (value: string[], reply: Reply) => {
     const load = await nextRun();
@@ -74,7 +74,7 @@ await t.test("an interrupted write may be cancelled, but only in every read", as
     await load.write(2);
     return load.judge();
   };
-  const atomicity = /^pass: .*1 absent \(1 cancelled by the application\)$/;
+  const atomicity = /^pass: .*1 absent \(1 undone by the application\)$/;
   t.match(await judged(["cancelled", "refunded"], null), { atomicity });
   t.match(await judged(["cancelled", "captured"], null), { atomicity: /^fail/ });
   t.match(await judged(["cancelled", "authorized"], null), { atomicity: /^fail/ });
@@ -159,7 +159,7 @@ await t.test("an index that the first write creates does not hide that echo", as
   const { atomicity, durability } = await load.judge();
   t.match([atomicity, durability], [/^pass/, /^pass/]);
   const described = readsOf(operationsOf(load.history.lines));
-  t.match(described, [{ proof: { unwritten: { status: 200, count: 1 } } }]);
+  t.match(described, [{ proof: { unwritten: [{ status: 200 }, { status: 200 }] } }]);
 });
 
 await t.test("a deletion must last, and a write that was cut before it is no fault", async (t) => {
@@ -315,10 +315,7 @@ await t.test("a count that varies without a fault is not blamed on one", async (
   };
   t.match(await judged((nth) => 1 + (nth % 2)), { durability: /^pass/, duplicates: /^pass/ });
   const rarely = await judged((nth) => (nth % 7 === 6 ? 2 : 1));
-  t.match(rarely, {
-    durability: /^unknown: .*so do some that no fault has hit/,
-    duplicates: /^pass/,
-  });
+  t.match(rarely, { durability: /^pass/, duplicates: /^pass/ });
   t.match(await judged((nth) => (nth < 10 ? 1 : 2)), { duplicates: /^fail/ }, "from then on");
 });
 

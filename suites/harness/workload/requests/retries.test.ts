@@ -55,6 +55,11 @@ await t.test("a retry that is refused after it has stored a part is a duplicate"
     const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
     await load.write(2);
     shop.next.push([TABLES, null], [second, [422]]);
+    const { handle } = shop;
+    shop.handle = (request, usual) =>
+      shop.next.length === 0 && shop.rows.orders.includes(request.body)
+        ? [422]
+        : handle(request, usual);
     await load.write(1);
     return (await load.judge()).duplicates;
   };
@@ -78,7 +83,7 @@ await t.test("a reply that repeats the id shows no second copy", async (t) => {
   t.match((await retried(shop, BY_ID, [TABLES, null])).checks, { duplicates: /^pass: 3 writes/ });
 });
 
-await t.test("a refusal is final, and a write that always fails is given up", async (t) => {
+await t.test("a refusal is final, and a write that always fails is never completed", async (t) => {
   const shop = new Ledger();
   const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
   const usual = shop.handle;
@@ -91,16 +96,26 @@ await t.test("a refusal is final, and a write that always fails is given up", as
     load.skip(100);
     await load.write(1);
   }
-  t.match(await load.judge(), { durability: /^pass/, atomicity: /^pass: 1 .* 1 absent/ });
+  load.skip(10_000);
+  await load.write(20);
   t.same([sends(refused), sends(poison)], [1, 6]);
+  t.match(await load.judge(), { atomicity: /^pass: 2 .* 2 absent/, retries: /^fail: 1 write/ });
 });
 
 /** The first attempt leaves its key locked. After that, the application forgets that it has it. */
-async function behindLock(lockMs: number, isIdempotent: boolean, refusal: Reply) {
+async function behindLock(
+  lockMs: number,
+  isIdempotent: boolean,
+  refusal: Reply,
+  stored: Outcome[0] = TABLES,
+) {
   const shop = Object.assign(new Ledger(), { isIdempotent });
-  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY), { skipsPauses: true });
+  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY), {
+    drainMs: 20_000,
+    skipsPauses: true,
+  });
   await load.write(1);
-  shop.next.push([TABLES, null]);
+  shop.next.push([stored, null]);
   const { handle } = shop;
   const attemptsMs: number[] = [];
   let key: string | undefined;
@@ -114,7 +129,7 @@ async function behindLock(lockMs: number, isIdempotent: boolean, refusal: Reply)
   await load.write(1);
   const checks = await load.judge();
   const pausesMs = attemptsMs.slice(2).map((at, index) => at - (attemptsMs[index + 1] ?? 0));
-  return { ...checks, pausesMs, progress: load.progress };
+  return { ...checks, pausesMs };
 }
 
 for (const status of [408, 409, 425, 429]) {
@@ -141,9 +156,21 @@ await t.test("Retry-After sets the pause, in seconds or as a date", async (t) =>
 });
 
 await t.test("a 409 that never ends is given up, with the line that would accept it", async (t) => {
-  const { progress, atomicity } = await behindLock(Number.POSITIVE_INFINITY, true, [409]);
-  t.match(atomicity, /^pass: .*1 whole/);
-  t.match(progress.at(-1), /^warning: .* 1 write .*# @expect status 2xx 409$/);
+  t.match(await behindLock(Number.POSITIVE_INFINITY, true, [409]), {
+    atomicity: /^pass: .*1 whole/,
+    retries: /^pass: 1 write can never be acknowledged.*1 stored whole.*# @expect status 2xx 409$/,
+  });
+});
+
+await t.test("a write that is not stored must be accepted by the end of the wait", async (t) => {
+  for (const status of [409, 423]) {
+    t.match(await behindLock(Number.POSITIVE_INFINITY, true, [status], []), {
+      retries: new RegExp(`^fail: 1 write .*none is stored whole.*status ${status}`),
+      stories: [{ check: "retries", remedy: /lock/ }],
+    });
+    const { retries, durability } = await behindLock(15_000, true, [status], []);
+    t.match([retries, durability], [undefined, /^pass: 2 of 2/]);
+  }
 });
 
 await t.test("a @retry that could have no effect is refused", async (t) => {

@@ -24,7 +24,7 @@ for (const [shape, reads] of Object.entries(SHAPES)) {
     await control.write(6);
     t.match(await control.judge(), {
       durability: /^pass: 2 of 2 .*: none missing from the reads "read", "read-ledger"$/,
-      atomicity: /^pass: 3 unacknowledged writes, none half done .*: 2 whole, 1 absent$/,
+      atomicity: /^pass: 4 unacknowledged writes, none half done .*: 2 whole, 2 absent$/,
     });
     t.same(brokenRules(control.history.lines), []);
 

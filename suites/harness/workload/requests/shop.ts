@@ -85,6 +85,10 @@ interface Setting {
   readonly onSkip?: (ms: number) => void;
   /** An emulator runs the shop. Returns the time that it has taken so far, which the clock adds. */
   readonly emulatedMs?: () => number;
+  /** The same, without an emulator. */
+  readonly extraMs?: () => number;
+  /** The shop has every host that the file names. */
+  readonly hasServices?: boolean;
   /** Hides the secrets of the system, as those of a compose file. */
   readonly redact?: (text: string) => string;
 }
@@ -97,7 +101,9 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
     return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
   };
   const deployment = { identity: shop, redact, ...(copy && { startCopy }) };
-  const target = { ...endpointOf(await shop.listen(t)), deployment };
+  const port = await shop.listen(t);
+  const tunnel = setting.hasServices && { tunnel: () => connect(port, "127.0.0.1") };
+  const target = { ...endpointOf(port), ...tunnel, deployment };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const nextRun = () => startRun(t, file, target, setting);
   // Another process has its own copy of the file, and knows the deployment only by its setup.
@@ -117,15 +123,18 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
   const { drainMs = 20, readyMs = 0, skipsPauses = false, earlierSetup, emulatedMs } = setting;
   const { history, now } = bench();
   let skippedUs = 0;
-  const clock = { ...realClock(() => now() + skippedUs + 1_000 * (emulatedMs?.() ?? 0)) };
+  const clock = {
+    ...realClock(() => now() + skippedUs + 1_000 * ((emulatedMs ?? setting.extraMs)?.() ?? 0)),
+  };
   const recorder = createRecorder(history.write, clock.now);
   if (skipsPauses) {
     const real = { ...clock };
     clock.until = async (condition, deadline) => {
       // A long wait is for an event, and no pause.
       if (deadline - clock.now() > 10_000_000) return real.until(condition, deadline);
-      setting.onSkip?.((deadline - clock.now()) / 1_000);
-      skippedUs += deadline - clock.now();
+      const pauseUs = Math.max(0, Math.ceil(deadline - clock.now()));
+      setting.onSkip?.(pauseUs / 1_000);
+      skippedUs += pauseUs;
       return false;
     };
   }
@@ -189,8 +198,8 @@ function checksOf(lines: readonly HistoryLine[], events: readonly RunEvent[]) {
   const operations = operationsOf(stored.flatMap((line) => (line.ok ? line.value : [])));
   const { check, lost } = checkDurability(operations, events);
   const checks = checkRequestFile(operations, events);
-  const names = ["duplicates", "reads", "atomicity", "consistency"];
-  const [duplicates, reads, atomicity, consistency] = names.map((name) => {
+  const names = ["duplicates", "reads", "atomicity", "consistency", "retries"];
+  const [duplicates, reads, atomicity, consistency, retries] = names.map((name) => {
     const found = checks.find((one) => one.name === name);
     return found && `${found.verdict}: ${found.why}`;
   });
@@ -205,5 +214,6 @@ function checksOf(lines: readonly HistoryLine[], events: readonly RunEvent[]) {
     reads,
     atomicity,
     consistency,
+    retries,
   };
 }

@@ -77,7 +77,7 @@ for (const read of [BY_NUMBER, LIST]) {
 
   await t.test(`GET ${read} waits for a queue that is still draining`, async (t) => {
     const shop = new Shop();
-    const load = await proved(t, shop, fileOf(read), { drainMs: 60_000 });
+    const load = await proved(t, shop, fileOf(read), { drainMs: 60_000, skipsPauses: true });
     await load.write(3);
     const queue = [...shop.orders.splice(-3, 3, "", "", "")];
     let reads = 0;
@@ -106,13 +106,13 @@ await t.test(
     t.same(await load.write(4), [
       { kind: "info", error: "ECONNRESET" },
       { kind: "info", error: "status 502, expected 2xx", body: "" },
-      { kind: "info", error: "status 303 to the login page", body: "" },
-      { kind: "fail", error: "status 429, expected 2xx", body: "" },
+      { kind: "info", error: "status 303 to another page than usual", body: "" },
+      { kind: "info", error: "status 429, expected 2xx", body: "" },
     ]);
     t.equal(posts(), before + 4);
     const unanswered = shop.orders.at(-4) ?? "";
     shop.orders.push(unanswered);
-    const duplicates = `fail: 1 of 5 listed writes stored more than once, e.g. id ${unanswered.slice(4)} 2 times`;
+    const duplicates = `fail: 1 of 6 listed writes stored more than once, e.g. id ${unanswered.slice(4)} 2 times`;
     t.match(await load.judge(), { ...KEPT, duplicates });
   },
 );
@@ -165,7 +165,7 @@ await t.test("a 2xx that lacks the key of its write cannot be checked", async (t
   );
   t.match(result, {
     lost: 0,
-    durability: /^unknown.*5 writes.*a.http:8: .*number}} matches nothing/,
+    durability: /^unknown: 10 of 15 .*a.http:8: .*number}} matches nothing/,
   });
 });
 
@@ -247,10 +247,20 @@ await t.test("no secret is shown, even if the application repeats it", async (t)
     return line.startsWith("GET") ? [403, [login.token, login.refresh, ...forms].join()] : usual();
   });
   const file = LOGIN + fileOf("/users/{{setup.response.body.$.user}}", BEARER);
-  t.match(await refusal(t, shop, file), /users\/\[secret\]\n< 403\n< (\[secret\],){5}\[secret\]$/);
+  t.match(await refusal(t, shop, file), /users\/7\n< 403\n< (\[secret\],){5}\[secret\]$/);
   const shape = '< {"token":"[secret]","refresh":"[secret]","user":"[secret]"}';
   t.match(await refusal(t, shop, file.replaceAll("$.token", "$.jwt")), `/login\n< 200\n${shape}`);
   t.equal(hideSecrets("user 7 opened sesame"), "user 7 opened sesame");
+});
+
+await t.test("a cookie that each reply renews is hidden", async (t) => {
+  let renewals = 0;
+  const shop = shopWith((_request, usual) => {
+    const [status = 0, body] = usual() ?? [];
+    return [status, body, { "set-cookie": [`visit=k3y-${++renewals}-of-today`, "lang=en"] }];
+  });
+  await proved(t, shop, fileOf(BY_NUMBER));
+  t.equal(hideSecrets("Cookie: visit=k3y-2-of-today; lang=en"), "Cookie: visit=[secret]; lang=en");
 });
 
 await t.test("no part of a system's secret is shown where a reply is cut or wrapped", async (t) => {

@@ -39,7 +39,9 @@ await t.test("a yes for one placement is a condition, with both limits", async (
   );
   t.has(await askAgain(dir, "--objective=requestp50<30ms"), { answer: "6 ms round trip: no" });
 
-  const sweep = JSON.parse(readFileSync(join(dir, LATEST, "sweep.json"), "utf8"));
+  const sweep = JSON.parse(readFileSync(join(dir, LATEST, "sweep.json"), "utf8")) as {
+    basis: object;
+  };
   const basis = { ...sweep.basis, isFailoverJudged: undefined };
   writeFileSync(join(dir, LATEST, "sweep.json"), JSON.stringify({ ...sweep, basis }));
   t.has(

@@ -1,0 +1,62 @@
+/** What one answer of a request file's read says by itself, and beside those for absent writes. */
+import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
+
+/** The first of a read's `expects`, unless it has `# @expect status`. */
+export const USUAL_STATUS = "2xx";
+
+/** The value of an object, an array or an element. Its parts have paths of their own. */
+export const CONTAINER = "{…}";
+/** Stands for values that differ from write to write. */
+export const VARYING = "…";
+export const ID_MASK = "{{id}}";
+
+/** HTTP defines these as "there is no such thing", whatever the body says. */
+const NOT_FOUND: readonly unknown[] = [404, 410];
+
+export function meets({ status, holds }: ReadAnswer): boolean {
+  return status !== null && holds.every(Boolean);
+}
+
+export function isNotFound({ status }: Pick<ReadAnswer, "status">): boolean {
+  return NOT_FOUND.includes(status);
+}
+
+/** An error page may repeat the request, so only such a reply says anything by having the id. */
+export function isServed({ status, hasErrors }: ReadAnswer): boolean {
+  return status !== null && status < 300 && hasErrors !== true;
+}
+
+/** No reply, or one in which the application reports a failure of its own. */
+export function isFailure({ status, hasErrors }: ReadAnswer): boolean {
+  return status === null || status >= 500 || (hasErrors === true && status < 300);
+}
+
+/** How often the reply has the write's id. */
+export function mentionsIn({ values }: ReadAnswer): number {
+  return values.reduce((sum, { ids = 0 }) => sum + ids, 0);
+}
+
+export function hasOwnRule({ expects }: ReadDescription): boolean {
+  return expects.length > 1 || expects[0] !== USUAL_STATUS;
+}
+
+/** The read's `@expect` lines that this reply breaks. */
+export function unmetBy({ holds }: ReadAnswer, { expects }: ReadDescription): string[] {
+  return expects.filter((text, index) => holds[index] === false && text !== USUAL_STATUS);
+}
+
+/** How often a successful reply has an id only because it repeats the request. */
+export function echoOf({ proof }: ReadDescription): number {
+  return Math.max(0, ...proof.unwritten.filter(meets).map(mentionsIn));
+}
+
+/** Whether the reply differs from that for an absent write, by the id, the status or an `@expect`. */
+export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
+  if (!meets(answer) || answer.isUndone) return false;
+  if (isServed(answer) && mentionsIn(answer) > echoOf(read)) return true;
+  const isEmpty = answer.values.every(({ value }) => value === null);
+  if (read.by === "listing" || (isEmpty && !hasOwnRule(read))) return false;
+  const { unwritten, cut } = read.proof;
+  if (!cut.every(meets)) return true;
+  return unwritten.length === 0 ? hasOwnRule(read) && isServed(answer) : !unwritten.some(meets);
+}

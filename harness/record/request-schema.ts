@@ -1,0 +1,101 @@
+/** Validates the details of a request file's operations (request-details.ts). */
+import * as v from "valibot";
+import { mapAnswers } from "./packed-reads.ts";
+import type { RecordedReadBack, RequestDetails } from "./request-details.ts";
+import { quotedExchangeSchema } from "./story.ts";
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const flag = v.exactOptional(v.literal(true));
+const text = v.exactOptional(v.string());
+const number = v.exactOptional(v.number());
+const texts = v.array(v.string());
+const indexes = v.array(count);
+const quotes = v.array(quotedExchangeSchema);
+
+const value = v.object({
+  path: v.string(),
+  value: v.nullable(v.string()),
+  count,
+  ids: v.exactOptional(count),
+  sent: v.exactOptional(texts),
+});
+
+const answer = v.object({
+  status: v.nullable(count),
+  holds: v.array(v.boolean()),
+  values: indexes,
+  error: text,
+  found: v.exactOptional(
+    v.array(v.object({ path: v.string(), value: v.nullable(v.string()), isBroken: v.boolean() })),
+  ),
+  isUndone: flag,
+  hasErrors: flag,
+  isLoggedOut: flag,
+  isReused: flag,
+  doubt: text,
+});
+
+const notes = v.object({
+  restless: v.exactOptional(texts),
+  growing: v.exactOptional(texts),
+  watchedMs: number,
+  firstReadMs: number,
+  example: v.exactOptional(quotedExchangeSchema),
+  exchange: v.exactOptional(quotedExchangeSchema),
+  gaveUpMs: number,
+  size: v.exactOptional(v.object({ rows: count, entries: count })),
+  hasDisplaced: flag,
+  onCopy: v.exactOptional(v.union([v.object({ entries: count }), v.object({ error: v.string() })])),
+  failedBetween: v.exactOptional(v.strictTuple([count, count])),
+});
+
+const read = v.object({
+  name: v.string(),
+  at: v.string(),
+  service: text,
+  by: v.picklist(["id", "reply", "step", "listing", "invariant"]),
+  expects: texts,
+  allows: v.exactOptional(v.object({ lossMs: number, wholeLossMs: number, duplicates: flag })),
+  proof: v.object({ whole: indexes, young: indexes, unwritten: indexes, cut: indexes }),
+  controls: v.object({
+    proven: indexes,
+    fresh: indexes,
+    young: indexes,
+    unwritten: indexes,
+    cut: indexes,
+    newWrite: indexes,
+    afterLogin: indexes,
+    atRest: indexes,
+  }),
+  answers: v.record(v.string(), count),
+  notes,
+});
+
+function hasEveryIndex({ values, answers, reads }: RecordedReadBack): boolean {
+  const used: number[] = [];
+  for (const read of reads) mapAnswers(read, (index) => used.push(index));
+  return (
+    used.every((index) => index < answers.length) &&
+    answers.every((it) => it.values.every((index) => index < values.length))
+  );
+}
+
+const readBack: v.GenericSchema<RecordedReadBack> = v.object({
+  values: v.array(value),
+  answers: v.array(answer),
+  reads: v.array(read),
+  refusals: texts,
+  retriedToEnd: texts,
+  readAt: v.nullable(count),
+  exchanges: v.record(v.string(), v.object({ sent: quotes, reads: quotes })),
+});
+
+export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
+  readBack: v.exactOptional(v.pipe(readBack, v.check(hasEveryIndex))),
+  hasEndedLogin: flag,
+  isCut: flag,
+  status: v.exactOptional(count),
+  isLoggedOut: flag,
+  heldUs: v.exactOptional(count),
+  skippedSlots: v.exactOptional(count),
+});

@@ -1,0 +1,41 @@
+/** Generates the `{{id}}` that each write of a `.http` request file sends, and finds those ids in text. */
+
+import { randomInt } from "node:crypto";
+import { ID_MASK } from "../../check/requests/answers.ts";
+
+/**
+ * Ten digits that fit a 32-bit column, and are no Unix time since 2017. The random start keeps runs
+ * on the same data apart, so an id does not depend on the seed.
+ */
+const START = randomInt(1_000_000_000, 1_400_000_000);
+let lastId = START;
+
+export function nextId(): number {
+  lastId += 1;
+  return lastId;
+}
+
+/** Fits a 32-bit column. */
+const UNUSED_NUMBER = "2000000000";
+
+/** A key of the same form, such as a number, a UUID or a path, that differs in its last word. */
+export function otherKeyThan(key: string): string {
+  return key.replace(/[a-z\d]+(?=[^a-z\d]*$)/i, (word) =>
+    /^\d{1,9}$/.test(word)
+      ? UNUSED_NUMBER
+      : word.replace(/.{1,6}$/, (end) => (/^0+$/.test(end) ? "1" : "0").repeat(end.length)),
+  );
+}
+
+/** The digits of an escape, such as `%20`, are not part of a number that follows it. */
+const NUMBER = /\\u[\da-f]{4}|%[\da-f]{2}|\d+/gi;
+
+/** Every whole number in the text that this process has given out as an id, with repeats. */
+export function idsIn(text: string): number[] {
+  if (!/\d{10}/.test(text)) return [];
+  return (text.match(NUMBER) ?? []).map(Number).filter((id) => id > START && id <= lastId);
+}
+
+export function withIdMasked(text: string, id: number): string {
+  return text.replace(NUMBER, (number) => (Number(number) === id ? ID_MASK : number));
+}

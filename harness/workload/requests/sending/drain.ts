@@ -1,0 +1,60 @@
+/** Keeps asking the reads of a `.http` request file while the application's queues empty. */
+import type { Write } from "./application.ts";
+import type { Inquiry } from "./inquiry.ts";
+import type { Reader } from "./reader.ts";
+
+/** While writes keep appearing, `drain` waits at most this multiple of its `patienceMs`. */
+export const DRAINS_MAX = 12;
+/** Between rounds of reads. It doubles, since most queues are only a moment behind. */
+const PAUSE_MS = { first: 50, max: 1_000 } as const;
+
+/** The writes for which each read has yet to give the answer that is awaited. */
+export type Pending = (inquiry: Inquiry) => readonly Write[];
+
+export async function askAll(inquiries: readonly Inquiry[], pending: Pending): Promise<void> {
+  const questions = inquiries.map((inquiry) => [inquiry, pending(inquiry)] as const);
+  await Promise.all(questions.map(([inquiry, writes]) => inquiry.ask(writes)));
+}
+
+export interface Wait {
+  readonly reader: Reader;
+  readonly inquiries: readonly Inquiry[];
+  /** Default: the reader's `lagMs`. */
+  readonly patienceMs?: number;
+  /** The patience starts to run at this time. Default: after the first round. */
+  readonly fromMs?: number;
+  /** Called before each pause. */
+  readonly onWait?: (leftMs: number) => void;
+  /** Runs before each round of reads. */
+  readonly prepare?: () => Promise<void>;
+}
+
+/**
+ * Asks until nothing is pending, or the pending writes have not become fewer for `patienceMs`.
+ * @returns false if it gave up while they were still becoming fewer
+ */
+export async function drain(wait: Wait, pending: Pending): Promise<boolean> {
+  const { reader, inquiries, patienceMs = reader.lagMs, fromMs, onWait, prepare } = wait;
+  let fewest: number | undefined;
+  let progressAt = fromMs;
+  let deadline = Number.POSITIVE_INFINITY;
+  for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
+    const began = reader.now();
+    await prepare?.();
+    await askAll(inquiries, pending);
+    const left = inquiries.reduce((sum, inquiry) => sum + pending(inquiry).length, 0);
+    progressAt ??= reader.now();
+    if (left < (fewest ?? left)) progressAt = Math.max(progressAt, reader.now());
+    fewest = Math.min(fewest ?? left, left);
+    if (left === 0 || reader.isClosed() || began >= progressAt + patienceMs) return true;
+    deadline = Math.min(deadline, Math.max(progressAt, reader.now()) + DRAINS_MAX * patienceMs);
+    if (progressAt > deadline) return false;
+    onWait?.(Math.max(0, progressAt + patienceMs - reader.now()));
+    await reader.pause(pauseMs);
+  }
+}
+
+/** Waits until each read shows something of these writes. */
+export function awaitShown(wait: Wait, writes: readonly Write[]): Promise<boolean> {
+  return drain(wait, (inquiry) => writes.filter((it) => inquiry.canAsk(it) && !inquiry.shows(it)));
+}
