@@ -56,9 +56,11 @@ export function attemptWith(env: Env, adopt?: (child: ChildProcess) => void): At
       child.stderr.destroy();
     };
     const timer = withinMs === 0 ? undefined : setTimeout(giveUp, withinMs);
+    const result = await child;
     // A command that could not be spawned has no output.
-    const result: Partial<Awaited<typeof child>> = await child;
-    const { exitCode = null, code, stdout = "", stderr = "", all = "" } = result;
+    const output: Partial<Record<"stdout" | "stderr" | "all", string>> = result;
+    const { stdout = "", stderr = "", all = "" } = output;
+    const { exitCode = null, code } = result;
     const isTimedOut = deadline.signal.aborted;
     clearTimeout(timer);
     const status = isTimedOut ? null : exitCode;

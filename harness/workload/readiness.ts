@@ -4,6 +4,7 @@
  */
 
 import type { Clock, Endpoint } from "../rig/connection.ts";
+import type { WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { hideSecrets } from "../support/secrets.ts";
 import { hasReached, REACH_HINT, UNREACHED } from "./reach.ts";
@@ -69,3 +70,9 @@ export async function awaitService(
   const message = `${subject} gave no good reply within ${readyMs / 1_000} s (${hideSecrets(why)})`;
   throw new HarnessError("WORKLOAD_FAILED", message, { hint });
 }
+
+export const READY_MS = 10_000;
+
+/** The time for the first reply, which allows for several attempts. */
+export const readyMsOf = ({ timeoutMs = 0 }: WorkloadSpec): number =>
+  Math.max(READY_MS, 5 * timeoutMs);

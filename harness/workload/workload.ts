@@ -42,7 +42,7 @@ import { ProbeCleaner } from "./probe/probe-cleaner.ts";
 import { choosePace, type ProbePace } from "./probe/probe-pace.ts";
 import { worstStatus } from "./probe/steadiness.ts";
 import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back/read-back.ts";
-import { awaitService } from "./readiness.ts";
+import { awaitService, readyMsOf } from "./readiness.ts";
 import { isUrl, workloadOf } from "./registry.ts";
 import type { RequestLoad, RequestSetting } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
@@ -64,11 +64,6 @@ export interface LoadOptions {
   readonly earlierSetup?: RequestSetting["earlierSetup"];
 }
 
-export const READY_MS = 10_000;
-
-/** The time for the first reply, which allows for several attempts. */
-export const readyMsOf = ({ timeoutMs = 0 }: WorkloadSpec): number =>
-  Math.max(READY_MS, 5 * timeoutMs);
 const LIVE_MAX = 8_000;
 
 type Space = KeySpace<Endpoint> & {

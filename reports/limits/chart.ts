@@ -13,12 +13,13 @@ import {
   describeLimitDistance,
   distanceOfRtt,
 } from "./answer.ts";
+import { isOnMeasuredAxis } from "./axis.ts";
 import type { Curve, Findings, Interval } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
 import { describeFlushes, endsOf } from "./flush-range.ts";
 import { lagPanels } from "./lag-chart.ts";
 import { type Metric, nameOf, type Objective } from "./objective.ts";
-import { askedRtt, isOnMeasuredAxis, type Sweep } from "./sweep.ts";
+import { askedRtt, type Sweep } from "./sweep.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;

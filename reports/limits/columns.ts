@@ -3,8 +3,9 @@
  * report. Each row is a point: the measurements at one distance.
  */
 import { distanceOfRtt } from "./answer.ts";
+import { isOnMeasuredAxis } from "./axis.ts";
 import type { Point } from "./curves.ts";
-import { isOnMeasuredAxis, type Sweep } from "./sweep.ts";
+import type { Sweep } from "./sweep.ts";
 
 export interface ColumnGroup {
   readonly title: string;

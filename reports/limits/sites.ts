@@ -2,7 +2,9 @@
  * Lists the measured properties of the user's own sites, such as round trips and flush times, for
  * the reports of `faultline limits --ssh`. A `Sweep` is that command's stored result.
  */
-import { measuredRtt, type Sweep } from "./sweep.ts";
+
+import { measuredRtt } from "./axis.ts";
+import type { Sweep } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 
 export type SiteFact = NonNullable<Sweep["sites"]>["facts"][number];

@@ -371,22 +371,6 @@ export function sampleSourceOf(sweep: Sweep): ReturnType<typeof bedSourceOf> {
   return sweep.basis?.source === "simulated" ? "simulated" : bedSourceOf(sweep);
 }
 
-export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
-  return (rttBeforeMs + rttAfterMs) / 2;
-}
-
-/**
- * A point's place on the distance axis. Estimates hold for the round trip that was asked for. A
- * range without a basis has only measurements, which hold for the round trip of their link.
- */
-export function axisRtt(point: Measurement, sweep: Sweep): number {
-  return isOnMeasuredAxis(sweep) ? measuredRtt(point) : point.setRttMs;
-}
-
-export function isOnMeasuredAxis(sweep: Sweep): boolean {
-  return sweep.basis === undefined && askedRtt(sweep) === null;
-}
-
 /** False if other work on the machine disturbed the measurement. */
 export function isUsable({ overload }: Measurement): boolean {
   return overload.length === 0;

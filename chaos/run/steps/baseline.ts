@@ -14,8 +14,8 @@ import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { FAILED_SHARE_MAX } from "../../../harness/workload/probe/steadiness.ts";
+import { readyMsOf } from "../../../harness/workload/readiness.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
-import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 /**

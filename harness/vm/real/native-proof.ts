@@ -9,9 +9,9 @@ import { guestAddressOf, HOLD_FILE } from "../../guests/compose/manifest/layout.
 import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { guestEndpoint } from "../../workload/clients/guest-endpoint.ts";
+import { READY_MS } from "../../workload/readiness.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { traitsOf } from "../../workload/traits.ts";
-import { READY_MS } from "../../workload/workload.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 

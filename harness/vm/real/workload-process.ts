@@ -21,8 +21,8 @@ import { addSecretPattern } from "../../support/secrets.ts";
 import type { GuestClient } from "../../workload/contract.ts";
 import type { SiteTarget } from "../../workload/places.ts";
 import { slowerPeriodUs } from "../../workload/probe/capacity.ts";
+import { readyMsOf } from "../../workload/readiness.ts";
 import { traitsOf } from "../../workload/traits.ts";
-import { readyMsOf } from "../../workload/workload.ts";
 import { parseWith } from "./control-messages.ts";
 
 /**

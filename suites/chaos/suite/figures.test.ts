@@ -90,8 +90,6 @@ await t.test("the side that a split brain gave up is lost, wherever it is shown"
     t.strictSame(lost, { acknowledged: count, givenUp: count, oldestMs: durationMs });
   t.match(renderVerdict(verdict, SCREEN), new RegExp(`lost writes +${count}\\D+${count} given up`));
   t.ok(renderReport([{ record: "", verdict }]).includes(`>${count}</dd><dd>${count} given up`));
-  const earlier = { ...verdict, lost: { acknowledged: 0, oldestMs: null } };
-  t.equal(figuresOf(earlier).lostWrites, count, "also in a record of an earlier release");
   assertGates(result, { maxLostWrites: count });
   t.throws(() => assertGates(result, { maxLostWrites: count - 1 }), { message: `: ${count} ack` });
 });

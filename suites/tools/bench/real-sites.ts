@@ -10,8 +10,9 @@ import { objectivesOf } from "../../../chaos/uses/distance/question/settings.ts"
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
+import { measuredRtt } from "../../../reports/limits/axis.ts";
 import { answerAt, answerOf } from "../../../reports/limits/direct-answer.ts";
-import { measuredRtt, type Sweep } from "../../../reports/limits/sweep.ts";
+import type { Sweep } from "../../../reports/limits/sweep.ts";
 import type { Bench } from "./bench.ts";
 import { atMost, fact, type Row } from "./row.ts";
 

@@ -6,6 +6,7 @@
 
 import { milesOfRtt } from "../../../../harness/record/fibre.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
+import { axisRtt, measuredRtt } from "../../../../reports/limits/axis.ts";
 import type {
   Cost,
   Curve,
@@ -23,10 +24,8 @@ import {
 } from "../../../../reports/limits/objective.ts";
 import {
   askedRtt,
-  axisRtt,
   isUsable,
   type Measurement,
-  measuredRtt,
   nearestTo,
   type Sweep,
 } from "../../../../reports/limits/sweep.ts";

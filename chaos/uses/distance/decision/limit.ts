@@ -5,14 +5,10 @@
  */
 import { linearRegression, sum } from "simple-statistics";
 import { milesOfRtt } from "../../../../harness/record/fibre.ts";
+import { axisRtt } from "../../../../reports/limits/axis.ts";
 import type { Curve, Interval, Line } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
-import {
-  axisRtt,
-  type Basis,
-  type Measurement,
-  type Sweep,
-} from "../../../../reports/limits/sweep.ts";
+import type { Basis, Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
 import { roundTripsOf } from "./batch.ts";
 import { decide, excessOf, isMet, unmetRequirement } from "./decision.ts";
 import { figureOf } from "./estimate.ts";

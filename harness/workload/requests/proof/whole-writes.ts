@@ -5,10 +5,10 @@
 import type { ReadAnswer } from "../../../record/request-details.ts";
 import type { HarnessError } from "../../../support/errors.ts";
 import { idsIn } from "../ids.ts";
-import type { Write } from "../sending/application.ts";
 import { askAll, awaitShown, type Wait } from "../sending/drain.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 import { refusal } from "./transcript.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */

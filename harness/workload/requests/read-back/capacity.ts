@@ -8,10 +8,10 @@ import type { ReadNotes } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
 import { nextId } from "../ids.ts";
 import { firstWrite } from "../proof/first-write.ts";
-import type { Write } from "../sending/application.ts";
 import { awaitShown } from "../sending/drain.ts";
 import { entriesIn, Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, RETRY_MS, type Reader } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 import type { Read } from "../syntax/request.ts";
 
 /** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */

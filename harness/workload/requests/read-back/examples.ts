@@ -5,9 +5,9 @@ import { patternOf } from "../../../check/requests/readings.ts";
 import { partitionPoint } from "../../../check/shared/stats.ts";
 import type { RecordedReadBack } from "../../../record/request-details.ts";
 import type { QuotedExchange } from "../../../record/story.ts";
-import type { Write } from "../sending/application.ts";
 import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 import type { ReadBack } from "./final-reads.ts";
 
 type Examples = RecordedReadBack["exchanges"];

@@ -2,11 +2,11 @@
 import { isFailure } from "../../../check/requests/answers.ts";
 import type { ReadAnswer, ReadControls, ReadNotes } from "../../../record/request-details.ts";
 import { isTracing, statesInvariant } from "../proof/proof.ts";
-import type { Write } from "../sending/application.ts";
 import { askAll, awaitShown, type Pending } from "../sending/drain.ts";
 import { entriesIn, Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import { quote } from "../sending/quotes.ts";
 import { type Reader, writeSome } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Trial, tryOnCopy } from "./capacity.ts";
 import type { ListingWatch } from "./listing-watch.ts";

@@ -12,8 +12,8 @@ import type {
 import type { SystemSession } from "../../../rig/connection.ts";
 import { readBack } from "../../history/choice.ts";
 import type { Slot } from "../../history/recorder.ts";
-import type { Write } from "../sending/application.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
+import type { Write } from "../sending/write.ts";
 import type { ReadBack } from "./final-reads.ts";
 
 export function recordOf(

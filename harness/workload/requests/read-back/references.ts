@@ -10,10 +10,10 @@ import type { Yardstick } from "../../../check/requests/yardstick.ts";
 import { NO_CONTROLS } from "../../../record/packed-reads.ts";
 import type { ReadAnswer, ReadControls, ReadDescription } from "../../../record/request-details.ts";
 import { BURST } from "../proof/whole-writes.ts";
-import type { Write } from "../sending/application.ts";
 import { askAll, awaitShown, DRAINS_MAX, drain, type Pending } from "../sending/drain.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 
 type Likeness = (answer: ReadAnswer) => boolean;
 

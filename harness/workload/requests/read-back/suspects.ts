@@ -17,9 +17,9 @@ import { describeParts } from "../../../check/requests/wording.ts";
 import type { Progress } from "../proof/first-write.ts";
 import { isTracing, statesInvariant } from "../proof/proof.ts";
 import { keepOldest, OLDEST } from "../proof/whole-writes.ts";
-import type { Write } from "../sending/application.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import type { Reader } from "../sending/reader.ts";
+import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
 
 /** Of the last acknowledged writes before an outage, and of the first without an acknowledgement. */

@@ -4,7 +4,7 @@
  */
 import { keyOf } from "../../../check/requests/differences.ts";
 import { fateOf, isDoubled, patternOf, type Reading } from "../../../check/requests/readings.ts";
-import type { Write } from "../sending/application.ts";
+import type { Write } from "../sending/write.ts";
 
 /**
  * If a difference occurs by chance, the new writes would have it this often on average. They then

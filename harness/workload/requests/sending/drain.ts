@@ -1,7 +1,8 @@
 /** Keeps asking the reads of a `.http` request file while the application's queues empty. */
-import type { Write } from "./application.ts";
+
 import type { Inquiry } from "./inquiry.ts";
 import type { Reader } from "./reader.ts";
+import type { Write } from "./write.ts";
 
 /** While writes keep appearing, `drain` waits at most this multiple of its `patienceMs`. */
 export const DRAINS_MAX = 12;

@@ -18,10 +18,11 @@ import { rowsIn, treeOf } from "../replies/tree.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render } from "../syntax/variables.ts";
 import { outlineOf } from "./answer.ts";
-import { lacking, type Write } from "./application.ts";
+import { lacking } from "./application.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Habits } from "./lessons.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
+import type { Write } from "./write.ts";
 
 /** Stands for the write in the question to an invariant. */
 export const NO_WRITE: Write = { id: 0, picked: new Map() };

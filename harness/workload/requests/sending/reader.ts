@@ -2,7 +2,8 @@
 import pMap from "p-map";
 import type { HttpSender } from "../../clients/http.ts";
 import { nextId } from "../ids.ts";
-import type { Application, Write } from "./application.ts";
+import type { Application } from "./application.ts";
+import type { Write } from "./write.ts";
 
 /** An application to read from, with the connection and clock to use. */
 export interface Reader {

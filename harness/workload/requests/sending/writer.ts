@@ -12,9 +12,9 @@ import type { Clock, Ending, Endpoint, SystemSession } from "../../../rig/connec
 import { type HttpSender, requestEndpoint } from "../../clients/http.ts";
 import type { KeyValueChoice } from "../../history/choice.ts";
 import { createSlotPool, type Recorder, type Slot } from "../../history/recorder.ts";
-import type { Submission, Write } from "./application.ts";
 import type { Exchange } from "./exchange.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./reader.ts";
+import type { Submission, Write } from "./write.ts";
 
 /** A client gives up on a write that has failed this often while the application took others. */
 const RETRIES_MAX = 5;

@@ -128,10 +128,7 @@ await t.test("the seeds summary separates active sites and shows the real tail",
   };
   const summary = summarizeBatch([at("b", 20, 22, 25), at("a", 10, 12, 90), at("a", 11, 30, 31)]);
   t.equal(summary.calmWriteMs.max, 90);
-  t.match(
-    renderBatch(summary, SCREEN),
-    /site a.* 2 +10\.0 +30\.0 +90\.0\n.*site b.* 1 +20\.0 +22\.0 +25\.0\n/s,
-  );
+  t.match(renderBatch(summary, SCREEN), /site a.* 2 +10 +30 +90\n.*site b.* 1 +20 +22 +25\n/s);
 });
 
 await t.test("an overloaded machine is named beside the figures", async (t) => {
