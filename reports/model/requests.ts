@@ -29,7 +29,7 @@ export function failedRequests(document: VerdictDocument): readonly Fact[] {
   const byReply = failedByReply(document);
   if (byReply.length > 0 || ok + fail + info === 0) return byReply;
   // As above, a request has failed if its client got no success, whether or not it took effect.
-  const open = info === 0 ? "" : `; ${whole(info)} of them may have taken effect`;
+  const open = info === 0 ? "" : `; ${whole(info)} may have taken effect`;
   const detail = fail + info === 0 ? "" : `in the whole run${open}`;
   return [{ label, value: `${whole(fail + info)} failed`, detail }];
 }

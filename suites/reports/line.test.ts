@@ -68,7 +68,7 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   for (const part of [
     "PASS level2/kill-active seed 7, bed local, level 2",
     "level 2 downtime 250 ms (± 3.2 ms)",
-    "requests 52 failed (in the whole run; 40 of them may have taken effect)",
+    "requests 52 failed (in the whole run; 40 may have taken effect)",
     "fault kill-host of a stages",
     "detect 100 ms + arbitrate 10 ms + guest boot 120 ms + serve not seen",
     "lost writes 0 (5120 of 6400 acknowledged writes read back",

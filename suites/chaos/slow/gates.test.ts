@@ -141,7 +141,8 @@ await t.test("lost data is gated even if the outage is intended", async (t) => {
   const open = { fromMs: 0, isResolved: false, sides, bothBlocks: 1 };
   const resolved = { ...open, isResolved: true, discarded: "b", durationMs: 900 };
   t.equal(verdicts(none, { splitBrain: open }), "unknown,unknown");
-  t.equal(verdicts(none, { splitBrain: resolved }), "fail,fail");
+  const givenUp = { acknowledged: 3, givenUp: 3, oldestMs: 900 };
+  t.equal(verdicts(none, { splitBrain: resolved, lost: givenUp }), "fail,fail");
 });
 
 await t.test("redundancy that only the final heal restores does not count", async (t) => {

@@ -214,8 +214,10 @@ await t.test("a failure's reason lists the failed checks and the violated invari
     verdict,
     why,
   });
-  const rule = (detail: string) =>
-    check("invariants", "fail", `epoch-order at 1.500 ms: ${detail}`);
+  const rule = (detail: string) => ({
+    ...check("invariants", "fail", `epoch-order at 1.500 ms: ${detail}`),
+    rule: "epoch-order",
+  });
   const reason = reasonOf([
     ...[check("faults", "unknown"), check("durability", "fail"), rule("3 after 4")],
     ...[check("durability", "fail", "again"), check("one-runner", "pass")],
@@ -224,7 +226,7 @@ await t.test("a failure's reason lists the failed checks and the violated invari
   t.ok(isSameReason(reason, reasonOf([rule("9 after 7"), check("durability", "fail")])));
   t.notOk(isSameReason(reason, reasonOf([rule("9 after 7")])));
   const ended = check("invariants", "fail", "a ended itself at 2.000 ms with status 10");
-  t.same(reasonOf([ended]), ["invariants: a process aborted"]);
+  t.same(reasonOf([{ ...ended, code: "process-aborted" }]), ["invariants: a process aborted"]);
   t.end();
 });
 
