@@ -45,6 +45,8 @@ const PHASES = {
   end: true,
 } as const satisfies Record<HistoryPhase["phase"], true>;
 
+export const BAD_DETAILS = '"details" must be those of a request file (docs/reference/record.md)';
+
 /** A line of today's format. The lines of a file go through `HistoryDoor` instead. */
 export function parseHistoryLine(value: unknown): Parsed<HistoryLine> {
   const parsed = parseStoredLine(value);
@@ -53,7 +55,7 @@ export function parseHistoryLine(value: unknown): Parsed<HistoryLine> {
 
 export function withValidDetails(line: StoredLine): Parsed<HistoryLine> {
   if (hasValidDetails(line)) return right(line);
-  return wrong('"details" must be those of a request file (docs/reference/record.md)');
+  return wrong(BAD_DETAILS);
 }
 
 function hasValidDetails(line: StoredLine): line is HistoryLine {

@@ -32,7 +32,7 @@ export interface RecordFile<Line> {
 
 /**
  * Lines of a history one by one, the header first. Memory holds one line and one chunk, unless the
- * history needs an upgrade.
+ * door holds lines back.
  *
  * @throws HarnessError BAD_RECORD naming file and line
  */

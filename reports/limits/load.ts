@@ -31,6 +31,8 @@ export const recordingSchema = v.pipe(
         v.object({ sample: amount, forMs: v.nullable(amount), partialMs: v.optional(amount) }),
       ),
     ),
+    /** The samples are from a file, but its `gaps` were not recorded. */
+    hasUnknownGaps: v.optional(v.boolean()),
     /** The rate of a first report of iostat, if it is above every sample. */
     leftOutPeak: v.optional(amount),
     /** The name of a column without a unit, which was read as bytes a second. */

@@ -16,7 +16,7 @@ export function describeGoals(objectives: readonly string[]): string {
 /** Whole sentences. Empty for the default load, which the assumptions name. */
 export function describeLoad(sweep: Sweep): string {
   const load = sweep.basis?.load;
-  if (load === undefined || isProbeLoad(sweep)) return "";
+  if (!load || isProbeLoad(sweep)) return "";
   const parts = [
     describeRecording(sweep.recording, load, sweep.levels.length === 0),
     load.isBytesOnly ? "" : describeRequests(sweep, load),

@@ -124,8 +124,8 @@ export function describeLagMethod({ recovery, sweep }: Findings): string {
   if (!recovery?.decision || recovery.lag === null) return "";
   if (sweep.recording === undefined)
     return `The lag is the worst in an hour of random arrivals. It counts ${sweep.isDatabase === true ? "the log only, in whole blocks" : "the bytes of a short run"}: record the whole disk for --load.`;
-  const { source, gaps, ranges } = sweep.recording;
-  if (source !== undefined && gaps === undefined && recovery.decision.answer === "yes")
+  const { source, gaps, hasUnknownGaps, ranges } = sweep.recording;
+  if (hasUnknownGaps === true && recovery.decision.answer === "yes")
     return "This stored sweep does not say what its recording left out, so its yes may be wrong. Ask again with --load.";
   const rewrites =
     (ranges?.logPageBytes ?? 0) > 0 && recovery.decision.answer === "no"

@@ -82,7 +82,7 @@ const basisSchema = v.object({
   /** A no must hold without `processingMs`. */
   isSoftwareAssumed: v.optional(v.boolean()),
   /** A yes must hold after a failover too. */
-  isFailoverJudged: v.optional(v.boolean()),
+  isFailoverJudged: v.boolean(),
   /** The application ran in an emulated VM, so only its round trips count, and none of its times. */
   isEmulated: v.optional(v.boolean()),
   /** Set if only the disk was timed: the most that software is assumed to add to each flush. */
@@ -94,8 +94,8 @@ const basisSchema = v.object({
   /** The known parts of the pair's downtime, and the heartbeat interval by which it varies. */
   failover: v.optional(v.object({ timeoutMs: amount, bootMs: amount, heartbeatMs: amount })),
   timeLimitMs: v.optional(amount),
-  /** Absent: the sweep does not describe its load. */
-  load: v.optional(loadSchema),
+  /** Null: not recorded. */
+  load: v.nullable(loadSchema),
 });
 
 const assumptionSchema = v.object({
@@ -378,9 +378,9 @@ export function isUsable({ overload }: Measurement): boolean {
 
 /** Whether a recovery site's own probe stands for the load, because no other was described. */
 export function isProbeLoad({ basis, request }: Sweep): boolean {
-  const load = basis?.load;
+  const load = basis?.load ?? null;
   return (
-    load === undefined ||
+    load === null ||
     (load.isSizeAssumed && load.clients === 1 && (load.rate ?? request) === undefined)
   );
 }

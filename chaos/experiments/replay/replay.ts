@@ -47,13 +47,13 @@ export async function replayExactly(
   { plan, folder, verdict }: StoredRun,
   by: Replayer,
 ): Promise<ExactReplay | null> {
+  const compared = COMPARED.filter((file) => folder !== null && existsSync(join(folder, file)));
+  const files = compared.map((file) => ({ file, stored: currentBytes(folder ?? "", file) }));
   by.progress(`replaying ${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const outcome = await runOnce(plan, by);
   if (outcome.isInterrupted) return null;
   const own = outcome.verdict.verdict;
-  const compared = COMPARED.filter((file) => folder !== null && existsSync(join(folder, file)));
-  for (const file of compared) {
-    const stored = currentBytes(folder ?? "", file);
+  for (const { file, stored } of files) {
     const found = differenceOf(stored, readFileSync(join(outcome.folder, file)));
     if (found === null) continue;
     // Another commit may behave differently without being wrong.

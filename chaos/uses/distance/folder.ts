@@ -79,7 +79,7 @@ export function documentOf(findings: Findings, folder: string): object {
     warnings: warningsOf(findings),
     curves,
     recovery,
-    load: basis?.load,
+    load: basis?.load ?? undefined,
     applicationSite: application?.site,
     needs: describeNeeds(findings),
     ...(needsFlushTime(findings) && { flushCommand: FIO_COMMAND }),

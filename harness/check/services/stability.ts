@@ -120,7 +120,7 @@ export function checkStability(events: readonly RunEvent[]): readonly CheckResul
   );
 }
 
-/** For the services around a guest. Without the result of a wait, their exits decide. */
+/** For the services around a guest. If the run broke off before the wait, their exits decide. */
 export function checkApplication(events: readonly RunEvent[]): readonly CheckResult[] {
   if (eventsNamed(events, "application").length === 0) return [];
   if (eventsNamed(events, "stability").length > 0) return checkStability(events);

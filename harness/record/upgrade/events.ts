@@ -3,8 +3,8 @@
  * line stays one event. Releases up to 0.12.0 wrote none, which is schema 1.
  */
 import { escapeControls } from "../../support/input/escape.ts";
-import { asRunEvent, eventsNamed, type RunEvent } from "../events.ts";
-import { type Parsed, parseEvent } from "../parse.ts";
+import { eventsNamed, type RunEvent } from "../events.ts";
+import { isFields, type Parsed, parseEvent } from "../parse.ts";
 import { EVENTS_SCHEMA, knownSchema } from "../schemas.ts";
 import { numberOf } from "./fields.ts";
 
@@ -26,16 +26,16 @@ export class EventsDoor {
    * @throws HarnessError BAD_RECORD if a newer release wrote the file
    */
   admit(value: unknown): Parsed<RunEvent | null> {
-    const parsed = parseEvent(value);
-    if (!parsed.ok) return parsed;
-    let event = parsed.value;
-    if (this.#schema === null) {
-      const { schema = 1, ...first } = event;
+    let event = value;
+    // The version is read first, since a newer file may begin in any other way.
+    if (this.#schema === null && isFields(value)) {
+      const { schema = 1, ...first } = value;
       this.#schema = knownSchema(schema, EVENTS_SCHEMA, this.#name);
-      event = asRunEvent(first);
+      event = first;
     }
-    if (this.#schema === EVENTS_SCHEMA) return { ok: true, value: event };
-    this.#held.push(event);
+    const parsed = parseEvent(event);
+    if (!parsed.ok || this.#schema === EVENTS_SCHEMA) return parsed;
+    this.#held.push(parsed.value);
     return { ok: true, value: null };
   }
 

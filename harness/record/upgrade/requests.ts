@@ -8,6 +8,7 @@ import { packReads } from "../packed-reads.ts";
 import type { RecordedReadBack } from "../request-details.ts";
 import { finderOf, type OldAnswer, type OldFinding, type OldRead } from "./request-findings.ts";
 import { restatedRead } from "./request-reads.ts";
+import { OLD_DETAILS } from "./request-schema.ts";
 
 interface OldDetails {
   readonly reads?: readonly OldRead[];
@@ -37,16 +38,26 @@ interface OldReadBack {
 
 const UNREADABLE = "UNREADABLE: ";
 const DESTROYED = "DESTROYED: ";
-const OLD_DETAILS = ["reads", "answers", "exchanges", "shown", "partlyShown", "failedBetween"];
+/** Every release counted its ids up from between 1,000,000,000 and 1,400,000,000. */
+const GENERATED_ID = /^1[0-4]\d{8}$/;
 const STORED: OldAnswer = { status: 200, holds: [true], count: 1 };
 
 const detailsOf = (end: End | undefined): OldDetails => (end?.details ?? {}) as OldDetails;
 const errorOf = (end: End | undefined): string => (end && "error" in end ? end.error : "");
 
-/** Only a request file's probe writes its id under that id, or appends it to a list. */
-function isOfRequestFile({ role, f, key, value, workload }: Invoke): boolean {
-  const isOwnKey = f === "write" && key === value && /^\d+$/.test(key);
-  return workload === undefined && role === "probe" && (isOwnKey || f === "append");
+/** A request file's probe writes its id under that id, or appends it to the list `writes`. */
+export function mayBeOfRequestFile(line: StoredLine): boolean {
+  if (line.type !== "invoke" || line.role !== "probe" || line.workload !== undefined) return false;
+  return line.f === "append"
+    ? line.key.endsWith("writes")
+    : line.f === "write" && line.key === line.value;
+}
+
+/** A user's own history may have such writes too, but neither these details nor these ids. */
+function isOfRequestFile({ writes, ends }: OldReadBack): boolean {
+  const details = [...ends.values()].map(detailsOf);
+  if (details.some(({ reads, shown }) => (reads ?? shown) !== undefined)) return true;
+  return ends.size > 0 && [...writes.keys()].every((id) => id === "" || GENERATED_ID.test(id));
 }
 
 /** One for each VM. */
@@ -55,7 +66,7 @@ function readBacksIn(lines: readonly StoredLine[]): readonly OldReadBack[] {
   const invokes = new Map<number, Invoke>();
   for (const line of lines) {
     if (line.type === "invoke") {
-      if (isOfRequestFile(line) && !byVm.has(line.vm))
+      if (mayBeOfRequestFile(line) && !byVm.has(line.vm))
         byVm.set(line.vm, { writes: new Map(), ends: new Map(), isListing: line.f === "append" });
       if (byVm.has(line.vm)) invokes.set(line.op, line);
     }
@@ -66,7 +77,7 @@ function readBacksIn(lines: readonly StoredLine[]): readonly OldReadBack[] {
     else if (line.type === "ok" || line.type === "fail" || line.type === "info")
       readBack.ends.set(invoke.key, line);
   }
-  return [...byVm.values()].filter(({ ends }) => ends.size > 0);
+  return [...byVm.values()].filter(isOfRequestFile);
 }
 
 function noteWrite(writes: OldReadBack["writes"], invoke: Invoke, type: StoredLine["type"]): void {

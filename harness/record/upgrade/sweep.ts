@@ -20,7 +20,7 @@ const STALL = "the pair lost its redundancy while round trips were counted";
 /** @throws HarnessError BAD_RECORD if a newer release wrote it */
 export function currentSweep(stored: Fields, place: string): Fields {
   if (knownSchema(stored["schema"], SWEEP_SCHEMA, place) === SWEEP_SCHEMA) return stored;
-  const { assumptions, conditions, measurements, recording } = stored;
+  const { assumptions, basis, conditions, measurements, recording } = stored;
   // Releases without assumptions had the guest and `isUnchecked` only as text.
   const isWorded = assumptions === undefined;
   const currentPoint = (point: Fields): Fields => {
@@ -37,8 +37,16 @@ export function currentSweep(stored: Fields, place: string): Fields {
     ...stored,
     schema: SWEEP_SCHEMA,
     measurements: eachOf(measurements, currentPoint),
-    ...(isOfFile && { recording: { ranges: RANGES_UP_TO_0_9, ...recording } }),
+    // No release judged a yes after a failover, and those up to 0.7.0 stored no load.
+    ...(isFields(basis) && { basis: { isFailoverJudged: false, load: null, ...basis } }),
+    ...(isOfFile && { recording: currentRecording(recording) }),
   };
+}
+
+/** Release 0.8.0 stored no gaps. */
+function currentRecording(recording: Fields): Fields {
+  const hasUnknownGaps = recording["gaps"] === undefined;
+  return { ranges: RANGES_UP_TO_0_9, ...recording, ...(hasUnknownGaps && { hasUnknownGaps }) };
 }
 
 function guestIn(conditions: unknown): Fields {

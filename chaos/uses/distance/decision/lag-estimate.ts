@@ -45,7 +45,7 @@ export interface Path {
 export function requestRateOf({ basis, drMeasurements }: Sweep): number | null {
   const [point] = drMeasurements ?? [];
   if (basis?.load?.rate !== undefined) return basis.load.rate;
-  if (basis?.load === undefined || basis.load.isBytesOnly || basis.batch !== undefined) return null;
+  if (!basis?.load || basis.load.isBytesOnly || basis.batch !== undefined) return null;
   const ms = point?.requests?.ms ?? point?.writesMs ?? [];
   return ms.length === 0 ? null : (1_000 * basis.load.clients) / mean(ms);
 }

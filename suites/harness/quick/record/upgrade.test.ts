@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
+import { checkHistory } from "../../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../../harness/check/history/formats.ts";
 import { historyLines, readEvents, readHistory } from "../../../../harness/record/reader.ts";
 import { currentBytes } from "../../../../harness/record/upgrade/bytes.ts";
@@ -26,6 +27,11 @@ await t.test("a file of a newer release is refused by name, with the remedy", as
   t.throws(() => readHistory(fileOf(t, history)), newer);
   t.throws(() => parseHistory(history, "file"), newer);
   t.throws(() => readEvents(fileOf(t, ndjson([{ schema: 3, ...event(0, "mark") }]))), newer);
+  const otherShape = ndjson([{ type: "header", schema: 3 }]);
+  t.throws(() => readHistory(fileOf(t, otherShape)), newer);
+  t.throws(() => parseHistory(otherShape, "file"), newer);
+  t.throws(() => readEvents(fileOf(t, otherShape)), newer);
+  t.throws(() => currentBytes(t.testdir({ file: otherShape }), "file"), newer, "a replay");
   for (const door of [currentVerdict, currentSummary, currentSweep]) {
     t.throws(() => door({ schema: 3 }, "file"), newer);
     t.throws(() => door({}, "file"), { message: /"schema" is missing/ });
@@ -38,6 +44,64 @@ await t.test("an older history gives its lines before a damaged one", async (t) 
   const lines = historyLines(fileOf(t, `${ndjson([header(1), phase])}{\n`));
   t.same([lines.next().value, lines.next().value], [header(2), phase]);
   t.throws(() => lines.next(), { message: /file:3: / });
+});
+
+/** Each call is `[role, f, key, value, fields of its ok]`. */
+const linesOf = (calls: readonly (readonly [string, string, unknown, unknown, object?])[]) =>
+  calls.flatMap(([role, f, key, value, end], op) => [
+    { type: "invoke", at: 2 * op, process: 0, op, role, f, key, value },
+    { type: "ok", at: 2 * op + 1, process: 0, op, value: null, ...end },
+  ]);
+const checksOf = (text: string) => {
+  const { checks } = checkHistory(parseHistory(text, "file"), { budgetMs: 1_000 });
+  return Object.fromEntries(checks.map(({ name, verdict }) => [name, verdict]));
+};
+
+await t.test("a user's own history is not taken for a request file's", async (t) => {
+  const staleRead = linesOf([
+    ["probe", "write", 1, 1],
+    ["load", "read", 1, null],
+    ["readback", "read", 1, null, { value: 1 }],
+  ]);
+  const reordered = (key: string) =>
+    linesOf([
+      ["probe", "append", key, "1"],
+      ["probe", "append", key, "2"],
+      ["readback", "list", key, null, { value: ["2", "1"] }],
+    ]);
+  for (const lines of [staleRead, reordered("log"), reordered("writes")]) {
+    const current = checksOf(ndjson([header(2), ...lines]));
+    t.has(current, { linearizability: "fail" });
+    t.strictSame(checksOf(ndjson([header(1), ...lines])), current, "with schema 1");
+    t.strictSame(checksOf(JSON.stringify(lines)), current, "without a header");
+  }
+});
+
+await t.test("a request file's read-back is restated, or refused if it is damaged", async (t) => {
+  const id = "1234567890";
+  const historyOf = (end: object) =>
+    ndjson([
+      header(1),
+      ...linesOf([
+        ["probe", "write", id, id],
+        ["readback", "read", id, null, { value: id, ...end }],
+      ]),
+    ]);
+  t.match(readHistory(fileOf(t, historyOf({}))).lines[4], { details: { readBack: Object } });
+  for (const details of [{ reads: "x" }, { reads: [null] }, { shown: { read: "1" } }]) {
+    const refusal = { code: "BAD_RECORD", message: /file:5: "details" must be/ };
+    t.throws(() => readHistory(fileOf(t, historyOf({ details }))), refusal);
+  }
+});
+
+await t.test("a sweep says what its release did not judge or record", async (t) => {
+  const stored = { schema: 1, basis: {}, recording: { source: "sda" } };
+  t.hasStrict(currentSweep(stored, "file"), {
+    basis: { isFailoverJudged: false, load: null },
+    recording: { hasUnknownGaps: true },
+  });
+  const { recording } = currentSweep({ ...stored, recording: { source: "sda", gaps: [] } }, "file");
+  t.notHas(recording, { hasUnknownGaps: true });
 });
 
 await t.test("the first event carries the version, and each line stays one event", async (t) => {

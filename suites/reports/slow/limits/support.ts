@@ -4,7 +4,13 @@
  */
 import type { Basis, Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
 
-export const MEASURED: Basis = { source: "measured", processingMs: 1, flushMs: [1] };
+export const MEASURED: Basis = {
+  source: "measured",
+  processingMs: 1,
+  flushMs: [1],
+  isFailoverJudged: false,
+  load: null,
+};
 
 /** Writes take the round trip plus 2 ms. The proxy adds 1 ms to what was requested. */
 export const point = (rtt: number, more: Partial<Measurement> = {}): Measurement => ({

@@ -43,7 +43,7 @@ await t.test("a yes for one placement is a condition, with both limits", async (
     basis: object;
   };
   const basis = { ...sweep.basis, isFailoverJudged: undefined };
-  writeFileSync(join(dir, LATEST, "sweep.json"), JSON.stringify({ ...sweep, basis }));
+  writeFileSync(join(dir, LATEST, "sweep.json"), JSON.stringify({ ...sweep, schema: 1, basis }));
   t.has(
     await askAgain(dir, "--objective=requestp50<60ms"),
     { status: 0, answer: "6 ms round trip: yes" },
