@@ -18,6 +18,7 @@ import {
   readVerdictFields,
 } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import { NewerFileError } from "../../harness/record/schemas.ts";
 import { ASSERTIONS_CHECK, SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type {
   CheckResult,
@@ -135,6 +136,7 @@ function setupIn(folder: string, plan: Plan): Setup {
     const stored = v.parse(setupSchema, readDocument(path));
     return stored.planDigest === planDigestOf(plan) ? stored : setupOf(plan);
   } catch (cause: unknown) {
+    if (cause instanceof NewerFileError) throw cause;
     const hint = "Delete that file, and the check derives it from the plan.";
     throw new HarnessError("BAD_RECORD", `${path} is damaged`, { hint, cause });
   }

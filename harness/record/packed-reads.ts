@@ -56,8 +56,14 @@ class Table<Item> {
 export function packReads(reads: readonly ReadDescription[]): Packed {
   const values = new Table<ReplyValue>();
   const answers = new Table<ReadAnswer<number>>();
-  const indexOf = (answer: ReadAnswer): number =>
-    answers.indexOf({ ...answer, values: answer.values.map((value) => values.indexOf(value)) });
+  const known = new Map<ReadAnswer, number>();
+  const indexOf = (answer: ReadAnswer): number => {
+    const index =
+      known.get(answer) ??
+      answers.indexOf({ ...answer, values: answer.values.map((value) => values.indexOf(value)) });
+    known.set(answer, index);
+    return index;
+  };
   const packed = reads.map((read) => mapAnswers(read, indexOf));
   return { values: values.items, answers: answers.items, reads: packed };
 }

@@ -7,6 +7,15 @@ export const SWEEP_SCHEMA = 2;
 export const VERDICT_SCHEMA = 2;
 export const SUMMARY_SCHEMA = 2;
 
+/** A reader that tolerates damage must not take this for damage. */
+export class NewerFileError extends HarnessError {
+  constructor(place: string, stated: number, current: number) {
+    const why = `"schema" is ${stated}, so a newer release of Faultline wrote it`;
+    const hint = `Upgrade Faultline. This release reads such files up to schema ${current}.`;
+    super("BAD_RECORD", `${place}: ${why}`, { hint });
+  }
+}
+
 /**
  * @param place the file, and the line if it has lines
  * @returns the version that a file states
@@ -20,8 +29,5 @@ export function knownSchema(stated: unknown, current: number, place: string): nu
     });
   }
   if (stated <= current) return stated;
-  const why = `"schema" is ${stated}, so a newer release of Faultline wrote it`;
-  throw new HarnessError("BAD_RECORD", `${place}: ${why}`, {
-    hint: `Upgrade Faultline. This release reads such files up to schema ${current}.`,
-  });
+  throw new NewerFileError(place, stated, current);
 }

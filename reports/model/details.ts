@@ -15,6 +15,7 @@ import { usesServices } from "../../harness/record/beds.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import { NewerFileError } from "../../harness/record/schemas.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
@@ -95,7 +96,7 @@ export function* intactLines<Line>(
 }
 
 function describeDamage(error: unknown): string {
-  if (error instanceof HarnessError) return error.message;
+  if (error instanceof HarnessError && !(error instanceof NewerFileError)) return error.message;
   throw error;
 }
 

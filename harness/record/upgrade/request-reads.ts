@@ -105,15 +105,14 @@ export function restatedRead(
 ): ReadDescription {
   const { name, at, by, expects = ["2xx"], allows, proof, controls = {} } = read;
   const { newWrite, atRest, proven = [], exchange, onCopy, failedBetween } = controls;
-  const all = [...findings.values()];
+  const all = [...new Set(findings.values())];
   const restatement = new Restatement(read, all);
   const { whole, cut } = restatement;
   const isNewShown = showsWrite(newWrite, read);
   const isStalled = newWrite !== undefined && showingOf(newWrite, read, true) !== "error";
   const absent = restatement.answerOf({ kind: "absent" }, false);
-  const answers = [...findings].map(
-    ([id, it]) => [id, restatement.answerOf(it, isNewShown)] as const,
-  );
+  const restated = new Map(all.map((it) => [it, restatement.answerOf(it, isNewShown)]));
+  const answers = [...findings].map(([id, it]) => [id, restated.get(it) ?? absent] as const);
   const hasCut = showsRemoval(read) || all.some(({ kind }) => kind === "begun");
   const isFailing = all.some(({ kind }) => kind === "error");
   return {

@@ -90,20 +90,25 @@ function noteWrite(writes: OldReadBack["writes"], invoke: Invoke, type: StoredLi
 }
 
 function ofAnswers(read: OldRead, { writes, ends }: OldReadBack): Map<string, OldFinding> {
-  const all = [...ends.values()].flatMap((end) => Object.entries(detailsOf(end).answers ?? {}));
-  const answers = all.flatMap(([id, own]) =>
-    [own[read.name] ?? []].flat().map((it) => [id, it] as const),
-  );
-  const findingOf = finderOf(
-    read,
-    answers.map(([, answer]) => answer),
-  );
-  return new Map(
-    answers.map(([id, answer]) => {
-      const { isAcknowledged = false, isRetried = false } = writes.get(id) ?? {};
-      return [id, findingOf(answer, isAcknowledged, isRetried)];
-    }),
-  );
+  const answers = new Map<string, OldAnswer>();
+  for (const end of ends.values()) {
+    for (const [id, own] of Object.entries(detailsOf(end).answers ?? {})) {
+      const answer = own[read.name];
+      if (answer !== undefined) answers.set(id, answer);
+    }
+  }
+  const findingOf = finderOf(read, [...answers.values()]);
+  // Most writes have equal answers. They share one finding, which is then restated once.
+  const known = new Map<string, OldFinding>();
+  const findings = new Map<string, OldFinding>();
+  for (const [id, answer] of answers) {
+    const { isAcknowledged = false, isRetried = false } = writes.get(id) ?? {};
+    const key = JSON.stringify([answer, isAcknowledged, isRetried]);
+    const finding = known.get(key) ?? findingOf(answer, isAcknowledged, isRetried);
+    known.set(key, finding);
+    findings.set(id, finding);
+  }
+  return findings;
 }
 
 /** How often the read has shown each write. Null: no answer. */

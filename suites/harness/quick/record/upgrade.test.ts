@@ -10,6 +10,7 @@ import { currentSummary } from "../../../../harness/record/upgrade/summary.ts";
 import { currentSweep } from "../../../../harness/record/upgrade/sweep.ts";
 import { comparableVerdict, currentVerdict } from "../../../../harness/record/upgrade/verdict.ts";
 import { openEvents } from "../../../../harness/record/writer.ts";
+import { intactLines } from "../../../../reports/model/details.ts";
 
 const ndjson = (lines: readonly object[]) => lines.map((it) => `${JSON.stringify(it)}\n`).join("");
 const fileOf = (t: Test, text: string) => join(t.testdir({ file: text }), "file");
@@ -32,6 +33,7 @@ await t.test("a file of a newer release is refused by name, with the remedy", as
   t.throws(() => parseHistory(otherShape, "file"), newer);
   t.throws(() => readEvents(fileOf(t, otherShape)), newer);
   t.throws(() => currentBytes(t.testdir({ file: otherShape }), "file"), newer, "a replay");
+  t.throws(() => [...intactLines(fileOf(t, history), historyLines, new Set())], newer, "a report");
   for (const door of [currentVerdict, currentSummary, currentSweep]) {
     t.throws(() => door({ schema: 3 }, "file"), newer);
     t.throws(() => door({}, "file"), { message: /"schema" is missing/ });
