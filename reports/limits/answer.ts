@@ -43,7 +43,7 @@ export function describeDistance(rttMs: number, scale: Scale): string {
 }
 
 /** The limit of each level, in one sentence. */
-export function describeLimits(findings: Findings): string {
+export function describeLimits(findings: Findings, isBeforeFailover = false): string {
   const goals = describeGoals(findings.objectives.map(({ text }) => text));
   const [beside, far] = findings.curves[0]?.byPlacement ?? [];
   if (beside !== undefined && far !== undefined)
@@ -53,7 +53,7 @@ export function describeLimits(findings: Findings): string {
     const isRepeated = byFlush !== undefined && index > 0 && limits[index] === limits[0];
     return `${subjectOf(level, findings.sweep)} ${isRepeated ? "does the same" : limits[index]}`;
   });
-  return `For ${goals}, ${clauses.join("; ")}.`;
+  return `For ${goals}${isBeforeFailover ? " before a failover" : ""}, ${clauses.join("; ")}.`;
 }
 
 const NO_YES = ", but that is undecided: no measured point is a yes with 95% confidence";

@@ -46,10 +46,11 @@ export function answerOf(findings: Findings): string {
   const where = describeAsGiven(Math.max(0, ...sweep.rttsMs), sweep);
   const copy = recovery?.decision ? conditionOf(recovery.decision) : undefined;
   const [condition] = curves.flatMap((curve) => curve.condition ?? []);
+  const afterFailover = askedRtt(sweep) === null ? describeFailoverLimits(findings) : "";
   if (askedRtt(sweep) === null && curves.length > 0)
     return (
-      describeLimits(findings) +
-      describeFailoverLimits(findings) +
+      describeLimits(findings, afterFailover !== "") +
+      afterFailover +
       (condition === undefined
         ? ""
         : ` For this ${sweep.recording ? "recording" : "range"}: ${condition}.`) +

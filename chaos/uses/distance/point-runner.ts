@@ -7,6 +7,7 @@ import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { hasSecrets } from "../../../harness/support/secrets.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { type Measurement, type Sweep, subjectOf } from "../../../reports/limits/sweep.ts";
 import { startSession } from "../../run/compose/session.ts";
@@ -136,8 +137,11 @@ export class PointRunner {
       return null;
     }
     if (job.bed === sweep.bed) sweep.proxy = result.proxy;
-    if (result.measurement.violations.length > 0) run.onFailed(runDir, job.replay);
-    else rmSync(method.trial ? runDir : join(runDir, "disks"), { recursive: true, force: true });
+    const hasFailed = result.measurement.violations.length > 0;
+    if (hasFailed) run.onFailed(runDir, job.replay);
+    const unwanted = method.trial && !hasFailed ? runDir : join(runDir, "disks");
+    // Secrets cannot be removed from a disk.
+    if (!hasFailed || hasSecrets()) rmSync(unwanted, { recursive: true, force: true });
     return result.measurement;
   }
 }

@@ -5,6 +5,14 @@ import type { HttpSender } from "../../../harness/workload/clients/http.ts";
 import { Application } from "../../../harness/workload/requests/sending/application.ts";
 import { parseRequestFile } from "../../../harness/workload/requests/syntax/file.ts";
 
+interface Issue {
+  json?: object;
+  text?: string;
+  headers?: object;
+  rest?: string;
+  logged?: string;
+}
+
 const FILE = `### setup
 POST http://app/login
 Content-Type: application/json
@@ -53,5 +61,42 @@ await t.test("credentials are hidden, and dates, URLs, ids and names are not", a
   t.equal(
     hideSecrets('/opt/boxoffice/ {"username":"boxoffice","password":"boxoffice"}'),
     '/opt/boxoffice/ {"username":"boxoffice","password":"[secret]"}',
+  );
+});
+
+await t.test("a token is hidden however it is issued and sent", async (t) => {
+  const used = (path: string) => `?t={{setup.response.body.${path}}}`;
+  const cases: Record<string, (token: string) => Issue> = {
+    "an id as a parameter": (id) => ({ json: { id }, rest: used("id") }),
+    "a session's uuid": (uuid) => ({ json: { session: { uuid } } }),
+    "behind a scheme": (token) => ({ json: { token: `Bearer ${token}` } }),
+    "in a header": (token) => ({ headers: { "x-auth-token": token } }),
+    "in a form": (token) => ({ text: `access_token=${token}&x=1` }),
+    "in an encoded cookie": (token) => ({
+      headers: { "set-cookie": [`x=s%3A${token}`] },
+      logged: `s:${token}`,
+    }),
+    "as a user": (token) => ({ rest: `\nAuthorization: Basic ${token}:` }),
+    "as a key": (token) => ({ rest: `?key=${token}` }),
+  };
+  for (const [index, [name, issue]] of Object.entries(cases).entries()) {
+    const token = `q7Z${index}e1f0a9c3b5d2`;
+    const { json = {}, text, headers = {}, rest = "", logged = token } = issue(token);
+    const file = `### setup\nPOST http://app/in\n\n### write\nPUT http://app/{{id}}${rest}`;
+    const reply = { status: 200, headers, body: text ?? JSON.stringify(json) };
+    const via = { send: async () => reply } as unknown as HttpSender;
+    await new Application(parseRequestFile(file, "/requests.http", {})).setUp(via);
+    t.equal(hideSecrets(logged), "[secret]", name);
+  }
+});
+
+await t.test("the token that each write gets is hidden behind its name", async (t) => {
+  const file = `### write_in\nPOST http://app/in\n\n### write_item\nPUT http://app/{{id}}?t={{write_in.response.body.token}}`;
+  const reply = { status: 200, headers: {}, body: '{"token": "w3Xp9Lk2Qv7Rb"}' };
+  const via = { send: async () => reply } as unknown as HttpSender;
+  await new Application(parseRequestFile(file, "/requests.http", {})).write(via, 1);
+  t.equal(
+    hideSecrets('PUT /1?t=a1Bc2De3Fg4Hi {"token":"w3Xp9Lk2Qv7Rb"} at: w3Xp9Lk2Qv7Rc'),
+    'PUT /1?t=[secret] {"token":"[secret]"} at: w3Xp9Lk2Qv7Rc',
   );
 });

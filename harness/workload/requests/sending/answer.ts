@@ -2,7 +2,7 @@
 import { isNotFound } from "../../../check/requests/answers.ts";
 import type { ReadAnswer } from "../../../record/request-details.ts";
 import { withIdMasked } from "../ids.ts";
-import { hasErrors, resultsOf } from "../syntax/expectations.ts";
+import { hasErrors, resultsOf, unmatchedRules } from "../syntax/expectations.ts";
 import type { Read } from "../syntax/request.ts";
 import { renderBytes } from "../syntax/variables.ts";
 import type { Exchange } from "./exchange.ts";
@@ -27,7 +27,11 @@ export function outlineOf(
   const { status } = reply;
   const holds = resultsOf(reply, expectation, exchange);
   if (content) holds.push(reply.bytes?.equals(renderBytes(content, id, values)) ?? false);
-  const isUndone = undone !== undefined && resultsOf(reply, undone, exchange).every(Boolean);
+  // The proof never sees these paths, and a misspelt one would hold under `!=` and `lacks`.
+  const isUndone =
+    undone !== undefined &&
+    unmatchedRules(reply, undone).length === 0 &&
+    resultsOf(reply, undone, exchange).every(Boolean);
   const outline = { status, holds, ...(isUndone && { isUndone }) };
   if (failure === null || isNotFound(outline)) return outline;
   const found = expectation.conditions.flatMap(({ field }, index) => {

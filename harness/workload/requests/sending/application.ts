@@ -19,7 +19,7 @@ import { drawValues, type Part, type Reference, render, type Values } from "../s
 import { objectionToReply } from "./acknowledgement.ts";
 import { Cookies } from "./cookies.ts";
 import { addToLog, type Exchange } from "./exchange.ts";
-import { hideIssuedSecrets } from "./issued-secrets.ts";
+import { hideIssuedSecrets, hideTokensOfWrite } from "./issued-secrets.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { invalidCopiesOf, type Session } from "./session.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
@@ -314,7 +314,7 @@ export class Application {
 
   async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
     const { request } = visit;
-    const { write, reads } = this.file;
+    const { write, writes, reads } = this.file;
     const values = new Map([...drawValues(request.parts), ...given]);
     const sent = renderMessage(request, id, values);
     const reply = await this.#agent.send(visit, render(request.url, id, values), sent);
@@ -330,6 +330,7 @@ export class Application {
     const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
     const [unmatched] = isOnTrial ? unmatchedRules(reply, request.expectation) : [];
     const lackingInReply = this.#pick(request, "response", reply, base.picked);
+    if (writes.includes(request)) hideTokensOfWrite(base.picked, [...writes, ...reads]);
     const missing = lackingInReply ?? lackingInRequest ?? unmatched;
     const doubt = request === write ? this.#doubtAbout(reply, id, base.picked) : undefined;
     return { ...base, reply, failure: null, missing, doubt };

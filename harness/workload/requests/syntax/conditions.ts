@@ -1,7 +1,7 @@
 /** Compiles one comparison of a `.http` request file, such as `$.total >= 1`, into its test. */
 import { compareNumbers } from "../../../check/shared/values.ts";
 import { type FieldReader, type Message, valueReader } from "./fields.ts";
-import { textOfValue } from "./json.ts";
+import { parseJson, textOfValue } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import {
   comparisonIn,
@@ -36,7 +36,10 @@ export function compileCondition(line: Line, compiler: Compiler): Condition {
   const { subject, operator, operand: typed } = readable(comparisonIn(line.text), line);
   const { section, path } = subject;
   const operand = withFileVariables(typed, operator, line, compiler);
-  const { kind, text } = operand;
+  const { kind } = operand;
+  // The JSON at a path is compared without white space. A body or a header is compared as it is.
+  const isCompact = kind === "json" && section === "body" && path !== "*";
+  const text = isCompact ? JSON.stringify(parseJson(operand.text)) : operand.text;
   const left = valueReader(subject, line);
   const right = kind === "path" ? valueReader({ section: "body", path: text }, line) : undefined;
   const parts = right === undefined ? compiler.compile({ at: line.at, text }) : [];
@@ -46,7 +49,7 @@ export function compileCondition(line: Line, compiler: Compiler): Condition {
     const found = path === "*" ? reply.body.replace(/\r?\n$/, "") : left(reply);
     if (kind === "null") return (textOfValue(found) === undefined) === (operator === "==");
     const wanted = right === undefined ? render(parts, id, values) : right(reply);
-    return compare(found, operator, wanted, kind === "quoted");
+    return compare(found, operator, wanted, kind === "quoted" || kind === "json");
   };
   return {
     text: line.text,

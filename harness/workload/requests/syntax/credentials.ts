@@ -3,7 +3,7 @@
  * them redacted. An application may repeat them in an error or in its log, which reports quote.
  */
 import { unescape as decoded } from "node:querystring";
-import { HIDDEN } from "../../../support/secrets.ts";
+import { HIDDEN, isWording } from "../../../support/secrets.ts";
 import type { Request } from "./request.ts";
 import type { Template } from "./variables.ts";
 
@@ -35,6 +35,7 @@ export function credentialsIn({ url, headers, body }: Request): readonly string[
     /\/\/[^/:@]*:([^/@]+)@/.exec(address)?.[1] ?? [],
     headers.flatMap(([name, value]) => inHeader(name, textOf(value).trim())),
     inFields(address),
+    [/[?&]key=([^&#]+)/.exec(address)?.[1] ?? ""].filter((key) => !isWording(key)),
     inFields(textOf(body)),
   ].flat();
   const constant = found.filter((value) => !value.includes(VARYING) && !COMMON.test(value));
@@ -78,10 +79,13 @@ function inHeader(name: string, value: string): readonly string[] {
   // VS Code and JetBrains take `user:password`, `user password` and the encoded form.
   const isEncoded = !/[ :]/.test(rest);
   const login = isEncoded ? Buffer.from(rest, "base64").toString() : rest;
-  return [rest, /[ :](.*)/.exec(login)?.[1] ?? []].flat();
+  const [, user = login, password = ""] = /^([^ :]*)[ :](.*)/.exec(login) ?? [];
+  // Many APIs take their key in the place of the user.
+  const isKey = password === "" || !isWording(user);
+  return [rest, password, ...(isKey ? [user] : [])];
 }
 
-function inFields(text: string): readonly string[] {
+export function inFields(text: string): readonly string[] {
   const fields = FIELDS.flatMap((pattern) => [...text.matchAll(pattern)]);
   return fields.flatMap(([, name = "", value = ""]) =>
     SECRET_NAME.test(name.replace(/\]$/, "")) ? value : [],

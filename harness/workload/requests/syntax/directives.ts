@@ -38,6 +38,8 @@ const DIRECTIVE = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)(.*)/;
 const FIRST_WORD = /^(\W*)([a-z][\w-]*)(.*)/i;
 /** A directive behind something else on its line. */
 const TRAILING = new RegExp(String.raw`\S\s+(?:#|//)\s*@(${CHECKING.join("|")})\b`);
+/** The same inside a comment or a title, and what follows it. */
+const EMBEDDED = new RegExp(String.raw`\s@(${CHECKING.join("|")})\b(.*)`);
 /** Also matches quoted texts, to skip the marks inside them. */
 const REMARK = /"(?:[^"\\]|\\.)*"|'[^']*'|(?<=\s)(?:#|\/\/)(?:\s.*|$)/g;
 
@@ -81,18 +83,21 @@ function meantBy(line: Line): string | undefined {
   const isInComment = isComment(line);
   const comment = withoutRemark(text.replace(/^[\s#/]*/, ""));
   if (isInComment && comment.startsWith("$") && isRule(comment)) return "expect";
+  const [, embedded = "", stated = ""] = (isInComment && EMBEDDED.exec(text)) || [];
+  if (VALUES.get(embedded)?.(withoutRemark(stated))) return embedded;
   const [, marks = "", typed = "", rest = ""] = FIRST_WORD.exec(text) ?? [];
   const word = typed.toLowerCase();
   const hasSign = marks.includes("@");
   const isVariable = /^\s*=/.test(rest);
-  if (isInComment && hasSign && !isVariable) {
-    const near = [...VALUES.keys()].find((name) => isNearly(word, name));
-    return near ?? CHECKING.find((name) => word.startsWith(name));
-  }
+  const value = withoutRemark(rest.replace(/^\s*:|\*\/\s*$/g, ""));
+  const near =
+    [...VALUES.keys()].find((name) => isNearly(word, name)) ??
+    CHECKING.find((name) => word.startsWith(name));
+  if (isInComment && hasSign && !isVariable) return near ?? (isRule(value) ? "expect" : undefined);
+  if (isInComment && near !== undefined && /^\$[.[]/.test(value)) return near;
   if (isInComment && hasSign) return VALUES.has(word) ? word : undefined;
   // Any other line is prose or a body, unless it also has the directive's value.
   if (!isInComment && (!hasSign || isVariable || /["'<[{]/.test(marks))) return undefined;
-  const value = withoutRemark(rest.replace(/^\s*:|\*\/\s*$/g, ""));
   return VALUES.get(word)?.(value) ? word : undefined;
 }
 

@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import { addNamesakeSecret, addSecret } from "../../../support/secrets.ts";
+import { addNamesakeSecret, addSecret, isWording } from "../../../support/secrets.ts";
 import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn, namesIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
@@ -164,7 +164,7 @@ function refuseIdleRetry(sent: readonly Request[], retried: readonly Request[]):
 function hideSecretsOf(sent: readonly Request[], origins: readonly Origin[]): void {
   const credentials = sent.flatMap(credentialsIn);
   const names = sent.flatMap(namesIn);
-  const namesakes = credentials.filter((credential) => names.includes(credential));
+  const namesakes = credentials.filter((it) => names.includes(it) && isWording(it));
   const hide = (secret: string): void =>
     namesakes.includes(secret) ? addNamesakeSecret(secret) : addSecret(secret);
   for (const part of sent.flatMap(({ parts }) => parts)) {

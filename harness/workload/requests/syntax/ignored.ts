@@ -30,11 +30,13 @@ export function refuseMeant(ignored: readonly Block[], roles: Roles, sendsId: bo
     const directive = block.directives.find(({ name }) => CHECKING.includes(name));
     if (directive !== undefined)
       throw mistake(directive, `the request of this @${directive.name} would be ignored`, hint);
-    const lines = [block.start, ...block.rest].filter((line) => !isComment(line));
-    if (!hasRead && lines.some(({ text }) => ID.test(text)))
+    if (!hasRead && usesId(block))
       throw mistake(block.start, "this request uses {{id}}, but would be ignored", hint);
   }
 }
+
+const usesId = ({ start, rest }: Block): boolean =>
+  [start, ...rest].some((line) => !isComment(line) && ID.test(line.text));
 
 const placeOfName = ({ names, start }: Block): Line => names[0] ?? start;
 
@@ -50,7 +52,9 @@ function refuseNearName(block: Block, role: "read" | "write"): void {
   const word = first.toLowerCase();
   // A health check is often named `ready`. With another first letter, `head` is another word.
   const isOtherWord = word === "ready" || (word !== role && word.slice(1) === role.slice(1));
-  if (isOtherWord || !isNearly(word, role)) return;
+  // So is the start of a title such as "Real-time stats".
+  const isProse = word !== role && /\s/.test(given) && !usesId(block);
+  if (isOtherWord || isProse || !isNearly(word, role)) return;
   const name = `${role}-${rest.toLowerCase().replace(/\W+/g, "-") || "…"}`;
   const hint = `To send it, name it ${name}. ${REMOVE}`;
   throw mistake(placeOfName(block), `the request "${given}" would be ignored`, hint);

@@ -10,7 +10,7 @@ export type Operator = (typeof OPERATORS)[number];
 
 export interface Operand {
   /** `quoted` and `bare` may have variables. A `bare` text that spells a number is that number. */
-  readonly kind: "null" | "path" | "quoted" | "bare";
+  readonly kind: "null" | "path" | "quoted" | "bare" | "json";
   readonly text: string;
 }
 
@@ -73,6 +73,6 @@ export function operandIn(text: string, operator: Operator): Operand | Unreadabl
   if (CONSTANT.test(text) && !["true", "false", "null"].includes(text))
     return { hint: `Write true, false or null, or "${text}" for that text.` };
   if (BARE.test(filled)) return { kind: "bare", text };
-  const json = /^[[{]/.test(text) ? parseJson(text) : undefined;
-  return json === undefined ? { hint: QUOTING } : { kind: "quoted", text: JSON.stringify(json) };
+  const isJson = /^[[{]/.test(text) && parseJson(text) !== undefined;
+  return isJson ? { kind: "json", text } : { hint: QUOTING };
 }

@@ -99,8 +99,8 @@ function sectionsOf(text: string, file: string): readonly { title: string; lines
   for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
     const title = SEPARATOR.exec(content)?.[1]?.trim();
     if (/^\s*###/.test(content)) sections.push({ title: title ?? "", lines: [] });
-    // A title such as `@retry` is kept as a line, to be refused like other near misses.
-    if (title === undefined || title.startsWith("@"))
+    // A title with `@retry` is kept as a line, to be refused like other near misses.
+    if (title === undefined || title.includes("@"))
       sections.at(-1)?.lines.push({ text: content, at: `${file}:${index + 1}` });
   }
   return sections;
@@ -133,7 +133,7 @@ function refuseMisplaced(lines: readonly Line[], isLast: boolean): void {
 }
 
 function isCommentedOutRequest({ text }: Line): boolean {
-  return /^\s*(?:#|\/\/)\s*(?:[A-Z]+\s+)?(?:https?:\/\/|\{\{)/.test(text);
+  return /^\s*(?:#|\/\/)\s*(?:(?:[A-Z]+\s+)?(?:https?:\/\/|\{\{)|[A-Z]+\s+\/)/.test(text);
 }
 
 /** @throws HarnessError BAD_SCENARIO with the line of what is not supported */

@@ -130,6 +130,11 @@ await t.test("a rule reaches its read, or the file is refused", async (t) => {
     [`${WRITE}### read\n# @expect: ${RULE}\n${READ}`]:
       "5: this line is nearly the directive @expect",
     [`${WRITE}### read\n# ${RULE}\n${READ}`]: "5: this line is nearly the directive @expect",
+    [`${WRITE}### read\n# expects $.stage!=“a”\n${READ}`]: "5: this line is nearly the directive",
+    [`${WRITE}### read\n# @assert: ${RULE}\n${READ}`]: "5: this line is nearly the directive",
+    [`${WRITE}### read\n# 1. must @expect ${RULE}\n${READ}`]:
+      "5: this line is nearly the directive",
+    [`### Create @retry\n# @name write\n${READ}### read\n${READ}`]: "1: this line is nearly the",
     [`${WRITE}# @expect ${RULE}\n### read\n${READ}`]: "4: this @expect stands between two requests",
     [`# @retry\n${WRITE}### read\n${READ}`]: "1: this @retry belongs to no request",
     [`${WRITE}### Find it\n# @expect ${RULE}\n${READ}`]: "5: the request of this @expect would be",
@@ -165,7 +170,8 @@ await t.test("prose and lines that are commented out stay comments", async (t) =
       comment,
     );
   const old = "###\n# @name read-old\n# @expect status 200\n# GET http://shop/old";
-  t.equal(meaningOf([...VALID, old]), meaningOf(VALID));
+  for (const other of [old, "###\n# @name old\n# GET /x", "### Real-time stats\nGET http://shop/s"])
+    t.equal(meaningOf([...VALID, other]), meaningOf(VALID), other);
 });
 
 await t.test("names may have an underscore, to which REST Client can refer", async (t) => {

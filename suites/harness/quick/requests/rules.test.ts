@@ -73,6 +73,8 @@ await t.test("each operator holds for one reply, and not for another", async (t)
     ['$.a == "tea {{id}}"', '{"a":"tea 7"}', '{"a":"tea 8"}'],
     ["$.a != {{state}}", '{"a":"paid"}', '{"a":"draft"}'],
     [String.raw`body lacks "\"a\" # b" # remark`, "a", '"a" # b'],
+    ['body lacks {"ok": true}', "{}", '{"ok": true}'],
+    ['$.a == {"ok": true}', '{"a":{"ok":true}}', '{"a":{}}'],
     ["body != 0", "1\n", "0\n"],
     ["body contains /orders/", "/orders/1", "/order"],
   ] as const;

@@ -179,6 +179,8 @@ await t.test("a failure prints the lines that accept its reply, and all must hol
   t.match(stories[0]?.undone, [{ lines, above: /^read \(/ }]);
   t.match(await judged(0, lines.join("\n")), { atomicity: /^pass: .*1 undone by the application/ });
   t.match(await judged(100, lines.join("\n")), { atomicity: /^fail/ }, "failed, but charged");
+  const misspelt = `${lines[0]}\n# @undone $.chargd != 100`;
+  t.match(await judged(100, misspelt), { atomicity: /^fail/ }, "a path that matches nothing");
   t.match(await judged(0, lines.join("\n"), [202]), { lost: 1, durability: /^fail: .*it undone$/ });
   const [story] = (await judged(0, "", [202])).stories;
   const text = (story ? storyLines(story) : []).map((line) => line.text).join("\n");
