@@ -101,7 +101,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
         {
           label: "operations",
           value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
-          ...(info > 0 && { detail: "a write that got a 500 or no reply is indeterminate" }),
+          ...(info > 0 && { detail: "a 500 or no reply" }),
         },
         passedChecks(document),
       ]),

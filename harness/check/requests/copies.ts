@@ -24,11 +24,19 @@ export function copiesAt(
   return hasCopies(answer, path, yardstick, echo) ? Math.ceil(rows / most) : undefined;
 }
 
-/** A text has no rows, so its copies show in how often it has the id. */
+/** A text has no rows. A copy has the id again and brings no new word, unlike a line in a log. */
 function copiesInText(answer: ReadAnswer, path: string, yardstick: Yardstick): number | undefined {
   const { least, most } = yardstick.rangeOf(path, IDS);
   const ids = timesIn(answer, path, IDS);
-  return least > 0 && ids >= 2 * most ? Math.ceil(ids / most) : undefined;
+  if (least === 0 || ids < 2 * most) return undefined;
+  const usual = new Set(yardstick.references.flatMap((it) => wordsAt(it, path)));
+  return wordsAt(answer, path).every((word) => usual.has(word)) ? Math.ceil(ids / most) : undefined;
+}
+
+/** Only whole words between spaces, and so no part of a key, a time or a cut text. */
+function wordsAt({ values }: ReadAnswer, path: string): readonly string[] {
+  const texts = values.flatMap((it) => (it.path === path ? (it.value ?? "") : []));
+  return texts.flatMap((text) => text.split(/\s+/)).filter((word) => /^\p{L}+$/u.test(word));
 }
 
 function hasCopies(answer: ReadAnswer, rows: string, yardstick: Yardstick, echo: number): boolean {
@@ -46,10 +54,15 @@ function hasCopies(answer: ReadAnswer, rows: string, yardstick: Yardstick, echo:
   // Nothing else in the reply is the write, as in a search or a listing.
   const areTheWrite =
     repeated.some(({ kind }) => kind === "ids") && mentionsIn(answer) - mentionsIn(inside) <= echo;
-  if (areTheWrite && yardstick.rangeOf(rows, COUNT).most === 1) return true;
-  const hasNewKind = yardstick.unusualIn(inside).some(({ ids, sent }) => !ids && !sent);
+  const usualRows = yardstick.rangeOf(rows, COUNT).most;
+  if (areTheWrite && usualRows === 1) return true;
+  const newKinds = yardstick.unusualIn(inside).filter(({ ids, sent }) => !ids && !sent);
+  // What each of several rows has, as a history's events may, says nothing about which is repeated.
   const repeatsSent = repeated.some(
-    ({ kind, text }) => kind === "kept" && !text?.includes(ID_MASK),
+    ({ kind, text, most }) =>
+      kind === "kept" && !text?.includes(ID_MASK) && (usualRows === 1 || most < usualRows),
   );
-  return !hasNewKind && (areTheWrite || repeatsSent);
+  // Copies may be numbered.
+  if (repeatsSent) return newKinds.every(({ value }) => /^\d+$/.test(value ?? ""));
+  return areTheWrite && newKinds.length === 0;
 }

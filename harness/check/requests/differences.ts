@@ -63,10 +63,14 @@ function ofValues(answer: ReadAnswer, path: string, yardstick: Yardstick): Contr
   const valuesIn = ({ values }: ReadAnswer): (string | null)[] =>
     values.flatMap((it) => (it.path === path ? [it.value] : []));
   const owner = yardstick.references.find((it) => timesIn(it, path, COUNT) > 0);
-  const usual = owner === undefined ? [] : valuesIn(owner);
+  const all = [valuesIn(answer), owner === undefined ? [] : valuesIn(owner)] as const;
+  const isMany = all.some(({ length }) => length > SHOWN_VALUES_MAX);
+  const [found = [], usual = []] = all.map((values, side) =>
+    isMany ? values.filter((value) => !all[1 - side]?.includes(value)) : values,
+  );
   const isExample = !yardstick.isConstant(path);
   const example = `is ${isExample ? "like " : ""}${spelled(usual)}`;
-  return contrast(`\`${path}\``, `is ${spelled(valuesIn(answer))}`, example, yardstick);
+  return contrast(`\`${path}\``, `is ${spelled(found)}`, example, yardstick);
 }
 
 function ofCount(answer: ReadAnswer, path: string, yardstick: Yardstick): Contrast {

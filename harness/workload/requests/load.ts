@@ -260,9 +260,7 @@ export class RequestLoad {
     await readBack.run();
     const { failuresMs } = this.#writer;
     const exchanges = await quoteExamples(readBack, this.#reader, failuresMs, this.#aimedIds);
-    const retriedToEnd = this.#writer.open.flatMap(({ id, isRetried }) =>
-      isRetried ? `${id}` : [],
-    );
+    const retriedToEnd = readBack.retriedToEnd.map(({ id }) => `${id}`);
     const recorded = recordOf(readBack, { exchanges, retriedToEnd });
     this.#writer.close();
     // This writes too, so it comes after the reads.

@@ -69,6 +69,14 @@ export class ReadBack {
     return [...this.#setting.writer.refusedBeforeFaults, ...this.references.refused];
   }
 
+  /** The retried writes that still fail, unless such a refusal also comes without a fault. */
+  get retriedToEnd(): readonly Write[] {
+    const usual = new Set(this.refusals.map(lastRefusalOf));
+    const isUsual = (write: Write): boolean =>
+      Boolean(write.log?.at(-1)?.reply) && usual.has(lastRefusalOf(write));
+    return this.#setting.writer.open.filter((write) => write.isRetried && !isUsual(write));
+  }
+
   /** Without the answers for the writes of the load. */
   describe(inquiry: Inquiry): ReadDescription {
     const { controls, notes, ...read } = this.references.describe(inquiry);
@@ -137,7 +145,9 @@ export class ReadBack {
   #watchUntilMs(): number {
     const { drainMs, isDrainGiven, lastFaultMs } = this.#setting;
     const comparisons = this.#tracing.map((inquiry) => this.references.comparisonOf(inquiry));
-    const isWatched = comparisons.some((it) => it.showsCopies && !it.read.allows?.duplicates);
+    const isWatched =
+      comparisons.some((it) => it.showsCopies && !it.read.allows?.duplicates) ||
+      this.inquiries.some(({ read }) => read.expectation.conditions.some((it) => it.isOfNumber));
     const hasLaterWork =
       this.#reader.application.lessons.isDeferred || comparisons.some((it) => it.hasStages);
     return isWatched && (isDrainGiven || hasLaterWork) ? lastFaultMs + drainMs : 0;
@@ -281,6 +291,12 @@ function isAccepted(reading: Reading): boolean {
   return (
     reading.fate === "whole" || (isDoubled(reading) && reading.read.allows?.duplicates === true)
   );
+}
+
+/** Without its numbers, such as the id and a time. */
+function lastRefusalOf({ log }: Write): string {
+  const reply = log?.at(-1)?.reply;
+  return `${reply?.status} ${reply?.body.replace(/[\da-f-]{8,}|\d+/gi, "0")}`;
 }
 
 function isBroken(inquiry: Inquiry): boolean {

@@ -128,6 +128,7 @@ export class References {
     const ageMs = Math.min(Math.max(0, ...ages), DRAINS_MAX * reader.lagMs);
     const hasSettled = await this.#settle(this.#first, this.#firstSentMs + ageMs, onWait);
     if (hasSettled && ages.length > 0) this.#settlingMs = reader.now() - this.#firstSentMs;
+    if (isFirst) await this.#outnumber(writes);
     if (isFirst) this.#fresh.push(...this.#first);
     await this.#ask(isFirst ? [] : [...this.#proven, ...this.#fresh]);
   }
@@ -147,6 +148,29 @@ export class References {
       refused.filter((write) => inquiry.canAsk(write) && isUnderWay(write)),
     );
     this.refused.push(...refused);
+  }
+
+  /**
+   * An application may keep a part, such as a log, only for its newest writes. So as many writes
+   * follow the first new ones as have followed the youngest write that has lost the part.
+   */
+  async #outnumber(writes: readonly Write[]): Promise<void> {
+    const reader = this.#reader;
+    const places = this.#inquiries.flatMap((inquiry) => {
+      const comparison = this.comparisonOf(inquiry);
+      const { whole } = comparison.read.proof;
+      const before = comparison.yardstickOf(whole, []);
+      const lacksPart = (answer: ReadAnswer): boolean =>
+        showsWrite(answer, comparison.read) && comparison.damageBy(before, answer).length > 0;
+      const hasLostPart = (write: Write): boolean => inquiry.answersFor([write]).some(lacksPart);
+      const isUnexplained = this.#proven.some(hasLostPart) && !this.#first.some(hasLostPart);
+      return isUnexplained ? writes.findLastIndex(hasLostPart) : [];
+    });
+    if (places.length === 0) return;
+    const count = writes.length - Math.min(...places) + this.newWrites.length;
+    const { acknowledged } = await writeTogether(reader, count, reader.now() + reader.lagMs);
+    this.newWrites.push(...acknowledged);
+    await this.#ask(this.#first);
   }
 
   /** Their refusals do not count: a fault may have left connections that fail once. */

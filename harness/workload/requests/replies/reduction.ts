@@ -6,8 +6,9 @@ import { createHash } from "node:crypto";
 import { CONTAINER, ID_MASK, VARYING } from "../../../check/requests/answers.ts";
 import type { ReplyValue } from "../../../record/request-details.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
-import { hideCredentials, isSecretName } from "../syntax/credentials.ts";
+import { hideCredentials, isSecretAt } from "../syntax/credentials.ts";
 import type { Values } from "../syntax/variables.ts";
+import { type Found, foundInListing, foundOfWrite } from "./own-parts.ts";
 import type { SentTexts } from "./sent-texts.ts";
 import type { Part } from "./tree.ts";
 
@@ -27,39 +28,6 @@ export interface Subject {
   readonly keys?: readonly string[];
 }
 
-/** How often each path has each text. */
-type Found = Map<string, Map<string | null | undefined, number>>;
-
-function note(found: Found, path: string, text: Part["text"]): void {
-  const texts = found.get(path) ?? new Map<Part["text"], number>();
-  found.set(path, texts);
-  texts.set(text, (texts.get(text) ?? 0) + 1);
-}
-
-/** Adds a part, without its rows and values about other writes. */
-function collect(part: Part, outer: string, id: number, found: Found): void {
-  const { step, text, children, isRow, ids } = part;
-  if (ids.size > 0 && !ids.has(id) && (isRow || text !== undefined)) return;
-  const path = outer + step;
-  if (path !== "") note(found, path, text);
-  for (const child of children) collect(child, path, id, found);
-}
-
-/** Adds each row of a listing to the write that it is about. */
-function deal(part: Part, outer: string, byId: ReadonlyMap<number, Found>): void {
-  const { step, children, isRow, ids } = part;
-  const [id] = ids;
-  if (id === undefined) return;
-  if (children.length > 0 && (ids.size > 1 || !isRow)) {
-    for (const child of children) deal(child, outer + step, byId);
-    return;
-  }
-  for (const own of ids) {
-    const found = byId.get(own);
-    if (found !== undefined) collect(part, outer, own, found);
-  }
-}
-
 export class Reduction {
   readonly #sent: SentTexts;
   readonly #hideSecrets: (text: string) => string;
@@ -72,25 +40,25 @@ export class Reduction {
 
   /** For a reply about one write. */
   ofWrite(tree: Part, subject: Subject): readonly ReplyValue[] {
-    const found: Found = new Map();
-    collect(tree, "", subject.id, found);
-    return this.#valuesOf(found, subject);
+    return this.#valuesOf(foundOfWrite(tree, subject.id), subject);
   }
 
   /** For a listing: the rows of each of these writes, in their order. */
   ofListing(tree: Part, subjects: readonly Subject[]): readonly (readonly ReplyValue[])[] {
-    const byId = new Map(subjects.map(({ id }): [number, Found] => [id, new Map()]));
-    deal(tree, "", byId);
+    const byId = foundInListing(
+      tree,
+      subjects.map(({ id }) => id),
+    );
     return subjects.map((subject) => this.#valuesOf(byId.get(subject.id) ?? new Map(), subject));
   }
 
   /** A text of a reply as the record may have it. */
   textOf(path: string, text: string, subject: Subject): string {
-    return isSecretName(path) ? HIDDEN : this.#show(this.#masked(text, subject));
+    return isSecretAt(path, text) ? HIDDEN : this.#show(this.#masked(path, text, subject));
   }
 
-  #masked(text: string, { id, drawn, keys = [] }: Subject): string {
-    const masked = this.#sent.masked(text, id, drawn);
+  #masked(path: string, text: string, { id, drawn, keys = [] }: Subject): string {
+    const masked = this.#sent.masked(path, text, id, drawn);
     if (keys.length === 0) return masked;
     return masked.replace(/[\w-]+/g, (word) => (keys.includes(word) ? "{{key}}" : word));
   }
@@ -106,28 +74,35 @@ export class Reduction {
   ): readonly ReplyValue[] {
     const path = this.#show(rawPath, Number.POSITIVE_INFINITY);
     const values: ReplyValue[] = [];
-    const rest = { count: 0, ids: 0 };
+    /** By the texts of the write that they contain. */
+    const rest = new Map<string, ReplyValue>();
     for (const [text, count] of texts) {
       if (text === undefined || text === null) {
         values.push({ path, value: text === undefined ? CONTAINER : null, count });
         continue;
       }
-      const masked = this.#masked(text, subject);
+      const masked = this.#masked(path, text, subject);
       // The lines of a text have its ids.
       const ids = path === "body" ? 0 : count * (masked.split(ID_MASK).length - 1);
-      if (values.length < DISTINCT_MAX || this.#sent.has(path, masked))
-        values.push({ path, count, ...this.#describe(path, masked), ...(ids > 0 && { ids }) });
-      else Object.assign(rest, { count: rest.count + count, ids: rest.ids + ids });
+      const isSecret = isSecretAt(path, masked);
+      const sent = this.#sent
+        .within(path, masked)
+        .map((it) => (isSecret ? HIDDEN : this.#show(it)));
+      // Any other value of an input may be a form's token.
+      if (path.endsWith("/@value") && ids === 0 && sent.length === 0) continue;
+      const traits = { path, ...(sent.length > 0 && { sent }) };
+      if (values.length < DISTINCT_MAX || this.#sent.has(path, masked)) {
+        const value = isSecret ? HIDDEN : this.#show(masked);
+        values.push({ ...traits, value, count, ...(ids > 0 && { ids }) });
+        continue;
+      }
+      const earlier = rest.get(sent.join());
+      const allIds = ids + (earlier?.ids ?? 0);
+      const sums = { count: count + (earlier?.count ?? 0), ...(allIds > 0 && { ids: allIds }) };
+      rest.set(sent.join(), { ...traits, value: VARYING, ...sums });
     }
-    const { count, ids } = rest;
-    if (count > 0) values.push({ path, value: VARYING, count, ...(ids > 0 && { ids }) });
+    values.push(...rest.values());
     return values.sort((left, right) => ((left.value ?? "") < (right.value ?? "") ? -1 : 1));
-  }
-
-  #describe(path: string, masked: string): Pick<ReplyValue, "value" | "sent"> {
-    if (isSecretName(path.replaceAll("[*]", ""))) return { value: HIDDEN };
-    const sent = this.#sent.within(path, masked).map((text) => this.#show(text));
-    return { value: this.#show(masked), ...(sent.length > 0 && { sent }) };
   }
 
   /** Without secrets. A long text ends in its digest. */

@@ -9,6 +9,8 @@ import { drawValues, type Part, render, renderBytes, type Values } from "../synt
 const RANDOM_MASK = "{{random}}";
 /** A shorter text may be a part of another by chance. */
 const DISTINCTIVE_LENGTH = 8;
+/** Takes the place of a short generated value, to find its field. As a number, it fits any JSON. */
+const MARKER = "987654321987";
 /** Bounds the search inside other values. */
 const SEARCHED_MAX = 20;
 
@@ -40,10 +42,16 @@ function fieldsOfUrl(url: string, id: number): readonly Field[] {
   return [...steps.map((step): Field => ["", decoded(step)]), ...new URLSearchParams(query)];
 }
 
+const plainKey = (key: string): string => key.toLowerCase().replace(/[^a-z\d]/g, "");
+
+function keyAt(path: string): string {
+  return /([\w-]+)[^\w-]*$/.exec(path.replace("/text()", ""))?.[1] ?? "";
+}
+
 /** A number or a boolean, such as `attempts: 1`, is the write's only under the write's key. */
 function identityOf(key: string, text: string): string {
   const isBare = /^(-?[\d.]+|true|false)$/.test(text);
-  return isBare ? `${key.toLowerCase().replace(/[^a-z\d]/g, "")}\0${Number(text) || text}` : text;
+  return isBare ? `${plainKey(key)}\0${Number(text) || text}` : text;
 }
 
 /** Whether a variable gives each write a long value of its own, as `{{$guid}}` does. */
@@ -54,6 +62,9 @@ function isRandom(part: Part): boolean {
 
 export class SentTexts {
   readonly #random: readonly Part[];
+  /** A short generated value is the write's only under one of these keys. */
+  readonly #short: readonly Part[];
+  readonly #keysOfShort: ReadonlySet<string>;
   readonly #identities: ReadonlySet<string>;
   readonly #searched: readonly string[];
 
@@ -61,19 +72,20 @@ export class SentTexts {
     const parts = writes.flatMap((request) => request.parts);
     const id = nextId();
     const picked = parts.flatMap((part) => ("pick" in part ? [[part, "0"] as const] : []));
-    const values = new Map([...drawValues(parts), ...picked]);
     this.#random = parts.filter(isRandom);
-    const fields = writes
-      .flatMap(({ url, headers, body }) => {
-        const type = render(
-          headers.find(([name]) => name === "content-type")?.[1] ?? [],
-          id,
-          values,
-        );
-        const text = renderBytes(body, id, values).toString();
-        return [...fieldsOfUrl(render(url, id, values), id), ...fieldsOfBody(text, type)];
-      })
-      .map(([key, text]): Field => [key, this.masked(text.trim(), id, values)])
+    this.#short = parts.filter((part) => part.from === "dynamic" && !this.#random.includes(part));
+    const marked = this.#short.map((part) => [part, MARKER] as const);
+    const values = new Map([...drawValues(parts), ...picked, ...marked]);
+    const sent = writes.flatMap(({ url, headers, body }) => {
+      const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], id, values);
+      const text = renderBytes(body, id, values).toString();
+      return [...fieldsOfUrl(render(url, id, values), id), ...fieldsOfBody(text, type)];
+    });
+    this.#keysOfShort = new Set(
+      sent.flatMap(([key, text]) => (text === MARKER ? plainKey(key) : [])),
+    );
+    const fields = sent
+      .map(([key, text]): Field => [key, this.masked(key, text.trim(), id, values)])
       .filter(([, text]) => text !== "" && text !== ID_MASK);
     this.#identities = new Set(fields.map(([key, text]) => identityOf(key, text)));
     const texts = new Set([RANDOM_MASK, ...fields.map(([, text]) => text)]);
@@ -84,7 +96,9 @@ export class SentTexts {
   }
 
   /** The text without what differs from one write to the next. */
-  masked(text: string, id: number, drawn: Values | undefined): string {
+  masked(path: string, text: string, id: number, drawn: Values | undefined): string {
+    const isDrawn = this.#short.some((part) => drawn?.get(part) === text);
+    if (isDrawn && this.#keysOfShort.has(plainKey(keyAt(path)))) return RANDOM_MASK;
     const values = this.#random.flatMap((part) => drawn?.get(part) ?? []);
     const plain = values.reduce((rest, value) => rest.replaceAll(value, RANDOM_MASK), text);
     return withIdMasked(plain, id);
@@ -92,8 +106,7 @@ export class SentTexts {
 
   /** Whether the write has sent exactly this masked value. */
   has(path: string, text: string): boolean {
-    const key = /([\w-]+)[^\w-]*$/.exec(path)?.[1] ?? "";
-    return this.#identities.has(identityOf(key, text));
+    return this.#identities.has(identityOf(keyAt(path), text));
   }
 
   /** The texts of the write that this masked value is, or contains. */

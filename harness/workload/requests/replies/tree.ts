@@ -2,6 +2,7 @@
 import { Parser } from "htmlparser2";
 import type { HttpReply } from "../../clients/http.ts";
 import { idsIn } from "../ids.ts";
+import { isSecretName } from "../syntax/credentials.ts";
 import { jsonOf, textOfValue } from "../syntax/json.ts";
 
 export interface Part {
@@ -20,6 +21,8 @@ export interface Part {
 const FIELDS_MAX = 200;
 /** A deeper part counts as one value. */
 const DEPTH_MAX = 100;
+/** Of a longer text, only the lines with an id are rows. */
+const LINES_MAX = 1_000;
 const NO_IDS: ReadonlySet<number> = new Set();
 const NO_PARTS: readonly Part[] = [];
 
@@ -45,6 +48,13 @@ function container(step: string, children: readonly Part[], isRow: boolean): Par
   return { step, text: undefined, children, isRow, ids: ids ?? NO_IDS };
 }
 
+/** A `value` beside the `name` of a secret gets that name, so that it is hidden. */
+function stepOf(key: string, owner: object): string {
+  const name = key === "value" && "name" in owner ? String(owner.name) : "";
+  const step = isSecretName(name) ? name : key;
+  return /^[a-z_][\w-]*$/i.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`;
+}
+
 function ofJson(step: string, value: unknown, isRow: boolean, depth: number): readonly Part[] {
   if (typeof value !== "object" || value === null)
     return leaves(step, textOfValue(value) ?? "", isRow);
@@ -60,19 +70,14 @@ function ofJson(step: string, value: unknown, isRow: boolean, depth: number): re
   const fields = Object.entries(value);
   const children = fields.flatMap(([key, field]) => {
     if (fields.length <= FIELDS_MAX && idsOf(key).size === 0)
-      return ofJson(
-        /^[a-z_][\w-]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,
-        field,
-        false,
-        depth + 1,
-      );
+      return ofJson(stepOf(key, value), field, false, depth + 1);
     const entry = [...leaves(".key", key, false), ...ofJson(".value", field, false, depth + 1)];
     return container("[*]", entry, true);
   });
   return [container(step, children, isRow)];
 }
 
-/** Attributes are mostly style, so only those with an id count. */
+/** Attributes are mostly style, so only those with an id count, and an input's `value`. */
 function ofMarkup(body: string): readonly Part[] {
   const root = { step: "", children: [] as Part[] };
   const open = [root];
@@ -92,7 +97,7 @@ function ofMarkup(body: string): readonly Part[] {
         if (open.length > DEPTH_MAX) ignoredDepth += 1;
         else open.push({ step: `/${name}`, children: [] });
         for (const [key, value] of Object.entries(attributes))
-          if (idsOf(value).size > 0) add(leaves(`/@${key}`, value, false));
+          if (key === "value" || idsOf(value).size > 0) add(leaves(`/@${key}`, value, false));
       },
       ontext(piece) {
         text += piece;
@@ -113,7 +118,10 @@ function ofMarkup(body: string): readonly Part[] {
 
 /** The whole text shows whether a file has changed, and its lines whether a row is there twice. */
 function ofText(body: string): readonly Part[] {
-  const lines = body.split("\n").filter((line) => line.trim() !== "");
+  const all = body.split("\n");
+  const lines = all.filter((line) =>
+    all.length > LINES_MAX ? idsIn(line).length > 0 : line.trim() !== "",
+  );
   const children = lines.flatMap((line) => leaves("/line", line, true));
   const [whole] = leaves("body", body, false);
   const part = container("body", children, false);

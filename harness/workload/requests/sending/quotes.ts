@@ -1,7 +1,7 @@
 /** Quotes the HTTP exchanges of a `.http` request file in a few lines, with their secrets hidden. */
 import type { QuotedExchange } from "../../../record/story.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
-import { hideCredentials, isSecretName } from "../syntax/credentials.ts";
+import { hideCredentials, isSecretAt, isSecretName } from "../syntax/credentials.ts";
 import { brokenFields, hasErrors, isSuccess } from "../syntax/expectations.ts";
 import { jsonOf, mapLeaves } from "../syntax/json.ts";
 import { nameOf } from "../syntax/roles.ts";
@@ -78,7 +78,7 @@ function valuesAgainstRules(
   const broken = reply === null ? [] : brokenFields(reply, request.expectation, exchange);
   return broken.map(([path, value]) => [
     path,
-    isSecretName(path) ? HIDDEN : cleaned(value, reader).slice(0, LEAD),
+    isSecretAt(path, value) ? HIDDEN : cleaned(value, reader).slice(0, LEAD),
   ]);
 }
 

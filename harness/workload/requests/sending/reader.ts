@@ -49,13 +49,13 @@ export async function writeTogether(
   const refused: Write[] = [];
   const writeOne = async (): Promise<void> => {
     if (reader.isClosed() || reader.now() >= untilMs) return;
-    const { id, picked, drawn, doubt, failure, reply, request } = await application.write(
-      via,
-      nextId(),
-    );
+    const submission = application.begin(nextId());
+    const { id, log } = submission;
+    const exchange = await application.submit(via, submission);
+    const { picked, drawn, doubt, failure, reply, request } = exchange;
     if (failure === null) acknowledged.push({ id, picked, drawn, doubt });
     else if (reply !== null && request === application.file.write)
-      refused.push({ id, picked, drawn, isOpen: true });
+      refused.push({ id, picked, drawn, log, isOpen: true });
   };
   const concurrency = reader.isEmulated === true ? 1 : IN_FLIGHT;
   await pMap(Array.from({ length: count }), writeOne, { concurrency });

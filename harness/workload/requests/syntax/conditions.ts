@@ -24,6 +24,8 @@ export interface Condition extends Line {
   readonly section: "body" | "headers";
   /** The value on its right side, unless that is a path. */
   readonly parts: Template;
+  /** It compares numbers, so a write that is applied twice may break it. */
+  readonly isOfNumber: boolean;
   readonly holds: (reply: Message, sent: Sent) => boolean;
   /** Whether one of its paths matches nothing, although the rule is not `== null`. */
   readonly isUnmatched: (reply: Message) => boolean;
@@ -56,6 +58,7 @@ export function compileCondition(line: Line, compiler: Compiler): Condition {
     at: line.at,
     section,
     parts,
+    isOfNumber: kind === "path" || NUMBER.test(text),
     holds,
     isUnmatched: (reply) =>
       !mayBeMissing && [left, right].some((read) => read && read(reply) === undefined),

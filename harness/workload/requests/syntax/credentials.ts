@@ -11,7 +11,7 @@ import type { Template } from "./variables.ts";
 const VARYING = "\0";
 /** A plain `key` is usually a record's name, and `author` is no login. */
 const SECRET_NAME =
-  /pass(word|wd|phrase|code)?$|pwd|secret|token|credential|(api|access|private)[-_]?key|auth(orization)?$|signature|session/i;
+  /pass(word|wd|phrase|code|$)|pwd|secret|token|credential|(api|access|private)[-_]?key|auth(orization)?$|signature|session/i;
 const USER_NAME = /(user([-_]?name)?|login|^log|^name|^db|database)\]?$/i;
 /** `name=value` of a query or a form, `"name": "value"` of JSON or GraphQL, and `<name>value`. */
 const FIELDS = [
@@ -20,11 +20,20 @@ const FIELDS = [
   /<([\w:-]+)>([^<]+)/g,
 ];
 
-/** A number, a list or a value in single quotes, and the value of an HTML input or meta element. */
+/**
+ * A number, a list or a value in single quotes, the value of an HTML input or meta element, a line
+ * like a header's, and a `value` beside its `name`.
+ */
 const OTHER_FIELDS = [
   /(?<![\w.-])([\w.-]+)["']?\s*:\s*(\d+|\[(?!secret\])[^\]]*\]|'[^']*')/g,
   /name=["']([\w.[\]-]+)["'][^<>]*?\s(?:value|content)=["']([^"']+)/g,
+  /^ *([\w.-]+): +([^\s"'].*)/gm,
+  /"name"\s*:\s*"([\w.-]+)"\s*,\s*"value"\s*:\s*"([^"]+)/g,
 ];
+/** A JSON object without further ones inside, and its name. */
+const OBJECT = /"([\w.-]+)"\s*:\s*\{[^{}]*\}/g;
+const TEXT_FIELD = /"([\w.-]+)"\s*:\s*"([^"]+)/g;
+const PASSWORD_IN_URL = /(?<=:\/\/[^\s/:@]*:)[^\s/@]+(?=@)/g;
 
 /** Hiding such a word everywhere would garble logs, and so reveal it. */
 const COMMON = /^(true|false|null|none|admin|root|user|test|pass(word)?|secret|token)$/i;
@@ -58,11 +67,25 @@ export function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name.replace(/['"\]]+$/, ""));
 }
 
+/** Below a name such as `session`, a reply may also have plain words, such as a state. */
+export function isSecretAt(path: string, value: string): boolean {
+  const names = path.replace("/text()", "").match(/[\w-]+/g) ?? [];
+  const last = names.findLast((name) => name !== "value") ?? "";
+  return isSecretName(last) || (names.some(isSecretName) && !isWording(value));
+}
+
 /** Hides the value of each field that is named like a password or a token. */
 export function hideCredentials(text: string): string {
   const hide = (field: string, name: string, value: string): string =>
     isSecretName(name) ? field.slice(0, -value.length) + HIDDEN : field;
-  return [...FIELDS, ...OTHER_FIELDS].reduce((rest, pattern) => rest.replace(pattern, hide), text);
+  const hideInside = (object: string, outer: string): string =>
+    object.replace(TEXT_FIELD, (field: string, name: string, value: string) =>
+      isSecretAt(`${outer}.${name}`, value) ? field.slice(0, -value.length) + HIDDEN : field,
+    );
+  return [...FIELDS, ...OTHER_FIELDS].reduce(
+    (rest, pattern) => rest.replace(pattern, hide),
+    text.replace(PASSWORD_IN_URL, HIDDEN).replace(OBJECT, hideInside),
+  );
 }
 
 function textOf(template: Template): string {
