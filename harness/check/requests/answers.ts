@@ -9,6 +9,8 @@ export const CONTAINER = "{…}";
 /** Stands for values that differ from write to write. */
 export const VARYING = "…";
 export const ID_MASK = "{{id}}";
+/** Ends the path of a list's rows. */
+export const ROWS = "[*]";
 
 /** HTTP defines these as "there is no such thing", whatever the body says. */
 const NOT_FOUND: readonly unknown[] = [404, 410];
@@ -50,7 +52,18 @@ export function echoOf({ proof }: ReadDescription): number {
   return Math.max(0, ...proof.unwritten.filter(meets).map(mentionsIn));
 }
 
-/** Whether the reply differs from that for an absent write, by the id, the status or an `@expect`. */
+/** Whether it has rows in a list that is empty in each of these replies, as in a mailbox. */
+function fillsListOf({ values }: ReadAnswer, others: readonly ReadAnswer[]): boolean {
+  const has = (other: ReadAnswer, path: string): boolean =>
+    other.values.some((it) => it.path === path);
+  const isEmptyIn = (other: ReadAnswer, rows: string): boolean =>
+    has(other, rows.slice(0, -ROWS.length)) && !has(other, rows);
+  return values.some(
+    ({ path }) => path.endsWith(ROWS) && others.every((other) => isEmptyIn(other, path)),
+  );
+}
+
+/** Whether it differs from the reply for an absent write: by the id, rows, the status or a rule. */
 export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
   if (!meets(answer) || answer.isUndone) return false;
   if (isServed(answer) && mentionsIn(answer) > echoOf(read)) return true;
@@ -58,5 +71,6 @@ export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
   if (read.by === "listing" || (isEmpty && !hasOwnRule(read))) return false;
   const { unwritten, cut } = read.proof;
   if (!cut.every(meets)) return true;
-  return unwritten.length === 0 ? hasOwnRule(read) && isServed(answer) : !unwritten.some(meets);
+  if (unwritten.length === 0) return hasOwnRule(read) && isServed(answer);
+  return !unwritten.some(meets) || (isServed(answer) && fillsListOf(answer, unwritten));
 }

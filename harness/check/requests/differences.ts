@@ -1,7 +1,7 @@
 /** Compares one reply with a yardstick, and describes each difference. */
 import type { ReadAnswer } from "../../record/request-details.ts";
 import { counted } from "../shared/wording.ts";
-import { CONTAINER, mentionsIn } from "./answers.ts";
+import { CONTAINER, mentionsIn, ROWS } from "./answers.ts";
 import { copiesAt } from "./copies.ts";
 import {
   COUNT,
@@ -35,7 +35,6 @@ export function keyOf({ kind, path }: Difference): string {
 
 type Contrast = Pick<Difference, "found" | "usual">;
 
-const ROWS = "[*]";
 const SHOWN_VALUES_MAX = 3;
 
 function spelled(values: readonly (string | null)[]): string {

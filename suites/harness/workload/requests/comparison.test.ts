@@ -175,6 +175,29 @@ await t.test("a row that links to its neighbour keeps its fields", async (t) => 
   t.match(await judged(null), { lost: 1 });
 });
 
+await t.test("rows in a list that is otherwise empty show the write", async (t) => {
+  const judged = async (mails: number, isOwn = true) => {
+    const counts = new Map<string, number>();
+    const shop = shopWith(({ line, body }) => {
+      const address = line.split("/")[2] ?? "";
+      const length = isOwn ? (counts.get(address) ?? 0) : Math.min(counts.size, 1);
+      if (line.startsWith("GET"))
+        return [200, { address, mails: Array.from({ length }, () => ({ subject: "Welcome" })) }];
+      counts.set(body, 1);
+      return [201];
+    });
+    const load = await proved(t, shop, fileOf("items/{{id}}"), FAST);
+    await load.write(2);
+    counts.set([...counts.keys()].at(-1) ?? "", mails);
+    load.fault();
+    return load.judge();
+  };
+  t.match(await judged(1), PASSES);
+  t.match(await judged(0), { lost: 1 });
+  t.match(await judged(2), { duplicates: /^fail/ });
+  await t.rejects(judged(1, false), /replies the same for an id that was never written/);
+});
+
 await t.test("no password in a reply reaches the record", async (t) => {
   const secret = "Hunter2xyz";
   const replies = (id: string) => [
