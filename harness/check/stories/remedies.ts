@@ -65,13 +65,16 @@ export function remedyFor(
   // The service that takes the writes has its own remedy if the crash took its files.
   if (forgetful !== undefined && (ofFiles === undefined || forgetful.read.service !== undefined))
     return [forgetfulRemedyOf(forgetful.read), ofFiles ?? []].flat().join(" ");
-  if (ofFiles !== undefined) return ofFiles;
+  // A crash damages some file in any busy store, so a survivor's errors may be the real cause.
+  const hasErrors = check === "durability" && survivor?.errors !== undefined;
+  if (ofFiles !== undefined)
+    return hasErrors ? `${ofFiles} ${survivorRemedyOf(survivor)}` : ofFiles;
   const breaksRule = readings.some(isUnfinished);
   if (check === "atomicity")
     return breaksRule
       ? "Finish or undo interrupted writes when the application starts."
       : "Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start.";
-  if (survivor?.errors !== undefined) return survivorRemedyOf(survivor);
+  if (hasErrors) return survivorRemedyOf(survivor);
   if (breaksRule || readings.some(isThere))
     return "The write is stored, but its follow-up work is not. Commit that work, or a job for it, with the write, and take up unfinished jobs at the start.";
   if (readings.some(({ fate }) => fate === "half-done"))

@@ -10,7 +10,7 @@ import { inProject } from "../../support/stacks.ts";
 const options = { skip, timeout: 600_000 };
 t.setTimeout(3 * options.timeout);
 
-const RUN = "run level2/kill-active --guest ./compose.yml#notes --workload ./requests.http";
+const RUN = "run ./any-time.yaml --guest ./compose.yml#notes --workload ./requests.http";
 
 function project(t: Test): string {
   const cwd = t.testdir();
@@ -25,7 +25,7 @@ async function run(cwd: string, flags: string): Promise<string> {
 }
 
 await t.test("SQLite's default mode loses a commit in a bound folder", options, async (t) => {
-  const result = await run(project(t), "--workload-option drainMs=1s --rate 5");
+  const result = await run(project(t), "--workload-option drainMs=1s --rate 2 --failovers 3");
   t.match(result, /^1: .*lacked the deletion of notes\.db-journal\. .*synchronous=EXTRA/);
   t.notMatch(result, "outside every volume");
 });
