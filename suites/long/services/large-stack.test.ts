@@ -9,10 +9,10 @@ t.setTimeout(options.timeout);
 
 await t.test("a stack of 100 services starts", options, async (t) => {
   const common = { image: "redis:7.2-alpine", restart: "always", stop_grace_period: "1s" };
-  // Each ends unless it finds the store by its name.
+  // Each ends unless it reaches the store by its name. Then it waits on an empty list.
   const worker = {
     ...common,
-    entrypoint: ["sh", "-ec", "grep -qw db /etc/hosts; exec sleep 3600"],
+    entrypoint: ["redis-cli", "-h", "db", "blpop", "jobs", "0"],
   };
   const workers = Array.from(
     { length: 99 },
