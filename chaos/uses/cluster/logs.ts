@@ -61,7 +61,7 @@ export function rotateLogs(runDir: string): void {
   });
 }
 
-/** Appends all of the events or none. A rotation empties the file, which then begins anew. */
+/** Appends all of the events or none. A rotation empties the file, which then begins again. */
 function append(path: string, events: readonly RunEvent[]): boolean {
   let size = 0;
   const isDone = attempt(() => {
