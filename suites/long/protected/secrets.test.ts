@@ -36,7 +36,7 @@ for (const [name, line] of Object.entries({ run: WHOLE, limits: LIMITS })) {
 }
 
 for (const [phase, line] of Object.entries({
-  "the boot": /preparing the volume|starting api|starting compose/,
+  "the boot": /starting stack/,
   "the read-back": /reading back/,
 })) {
   await t.test(`Ctrl-C during ${phase} leaves a verdict`, options, async (t) => {
