@@ -18,7 +18,7 @@ await t.test("a stack of 100 services starts", options, async (t) => {
     { length: 99 },
     (_, index) => [`order-consumer-${index}`, worker] as const,
   );
-  const db = { ...common, volumes: ["db:/data"] };
+  const db = { ...common, command: "redis-server --protected-mode no", volumes: ["db:/data"] };
   const file = { services: { db, ...Object.fromEntries(workers) }, volumes: { db: {} } };
   const stack = new ProtectedStack(
     t.testdir({
