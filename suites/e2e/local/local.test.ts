@@ -215,7 +215,8 @@ await t.test("a workload receives its phases, and reports writes in flight", asy
   const deadline = rig.now() + SECOND;
   await workload.finish(deadline);
   const commands = readFileSync(join(runDir, "commands"), "utf8");
-  t.equal(commands, `phase calm\nphase fault\nfinish ${deadline}\n`);
+  const lines = ["(replied 0\n)*phase calm", "phase fault", `finish ${deadline} \\d+`];
+  t.match(commands, new RegExp(`^${lines.join("\n")}\n$`));
   const hasEnded = (): boolean => rig.exits().length === 1;
   t.ok(await rig.waitFor(hasEnded, rig.now() + SECOND), "it ends when it is done");
   t.match(rig.exits()[0], { process: "workload", status: 0, expected: true });
