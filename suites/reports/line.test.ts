@@ -131,7 +131,7 @@ await t.test("a pass leads with four figures, and keeps routine remarks for --ve
   t.notMatch(text, /ran at site|linearizability|replies/);
   t.match(renderVerdict(passed, PLAIN), /ran at site.*linearizability/s);
   const more = { ...passed, operations: { ok: 1, fail: 12, info: 50 } };
-  t.match(renderVerdict(more, PLAIN), /requests +62 failed.*50 of them.*replies +52 × 503/s);
+  t.match(renderVerdict(more, PLAIN), /requests +62 failed.*50 may have.*replies +52 × 503/s);
   t.end();
 });
 
