@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import type { EventFields } from "../record/event-fields.ts";
 import type { RequestDetails } from "../record/request-details.ts";
 import type { Json, Micros } from "../record/types.ts";
+import type { Services } from "./services.ts";
 
 /** `body` is the start of the HTTP reply that reported the failure. */
 export type Ending = { readonly details?: RequestDetails } & (
@@ -97,6 +98,13 @@ export interface Endpoint {
   readonly lastReplyAt?: (() => Micros) | undefined;
   /** Opens the connections of an HTTP workload, if its host is not on this machine's network. */
   readonly tunnel?: ((to: Address) => Socket) | undefined;
+  /** Present if the system is a compose file, or a part of one. */
+  readonly services?: Services | undefined;
+  /**
+   * Injects the run's last fault once more, and resolves once the system has recovered. Call it only
+   * in the read-back. The run's figures leave that fault out. False if it could not be done.
+   */
+  readonly repeatFault?: (() => Promise<boolean>) | undefined;
   /** Present if the servers and their data may outlive the run. */
   readonly deployment?: ReusableDeployment | undefined;
 }
