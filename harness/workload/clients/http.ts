@@ -4,6 +4,7 @@ import * as https from "node:https";
 import { isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { type Endpoint, type SystemSession, TIMEOUT_MS } from "../../rig/connection.ts";
+import type { Services } from "../../rig/services.ts";
 import { MIB } from "../../support/input/text-file.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
 import { FAILED_BODY_READ_MAX } from "../history/reply-excerpt.ts";
@@ -34,12 +35,17 @@ export interface HttpRequest {
 
 export interface HttpReply {
   readonly status: number;
+  /** Present if it is the result of a request file's command. */
+  readonly exitStatus?: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: string;
   readonly bytes?: Buffer;
 }
 
 export type HttpFailure = Exclude<Ending, { kind: "ok" }>;
+
+/** A request file's command. It must not reject. */
+export type Errand = (services: Services, timeoutMs: number) => Promise<HttpReply | HttpFailure>;
 
 /** Each request takes an idle connection or makes its own. */
 export class HttpSender {
@@ -69,6 +75,14 @@ export class HttpSender {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  /** Runs a command in the cluster's services, with the time limit of a request. */
+  async run(errand: Errand): Promise<HttpReply | HttpFailure> {
+    const { services } = this.#cluster;
+    if (this.#isClosed) return { kind: "fail", error: "CLOSED" };
+    if (services !== undefined) return errand(services, this.#timeoutMs);
+    return { kind: "fail", error: "COUNT and EXEC need the services of a compose file" };
   }
 
   close(): void {

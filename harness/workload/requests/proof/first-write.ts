@@ -4,6 +4,7 @@ import { REACH_HINT, UNREACHED } from "../../reach.ts";
 import { nextId } from "../ids.ts";
 import { lacking } from "../sending/application.ts";
 import type { Exchange } from "../sending/exchange.ts";
+import { cleaned, clipped } from "../sending/quotes.ts";
 import { RETRY_MS, type Reader } from "../sending/reader.ts";
 import { isSuccess } from "../syntax/expectations.ts";
 import { refusal } from "./transcript.ts";
@@ -12,6 +13,8 @@ import { refusal } from "./transcript.ts";
 const REFUSED_FOR_MS = 2_000;
 
 export const CORRECT = "Correct the request. If this reply means success, say so with # @expect.";
+
+const CORRECT_COMMAND = "Correct the command. Try it with docker compose exec <service> sh.";
 
 export type Progress = (line: string) => void;
 
@@ -60,6 +63,7 @@ async function untilServed(
   onProgress?: Progress,
 ): Promise<Exchange | null> {
   const began = reader.now();
+  reader.application.setupMs = Math.max(reader.application.setupMs, readyMs);
   const reportedStatuses = new Set<number | undefined>();
   for (let done = await send(); done !== null && !reader.isClosed(); done = await send()) {
     const { request, reply, failure, missing } = done;
@@ -72,6 +76,7 @@ async function untilServed(
     if (reader.now() - began > (mayBeStarting ? readyMs : REFUSED_FOR_MS)) {
       const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
       const advice = isRateLimited(failure) ? `${RATE_LIMIT_ADVICE}.` : CORRECT;
+      if (request.command !== undefined) throw refusal(reader, why, [done], CORRECT_COMMAND);
       if (isRefused) throw refusal(reader, why, [done], advice);
       const hint =
         reply === null
@@ -81,7 +86,8 @@ async function untilServed(
     }
     if (reader.now() - began > REFUSED_FOR_MS && !reportedStatuses.has(reply?.status)) {
       reportedStatuses.add(reply?.status);
-      const why = `${request.at}: the ${noun} failed (${reader.hideSecrets(failure.error)})`;
+      const said = reply?.exitStatus ? `: ${clipped(cleaned(reply.body, reader))}` : "";
+      const why = `${request.at}: the ${noun} failed (${reader.hideSecrets(failure.error)}${said})`;
       onProgress?.(`${why}; retrying for up to ${readyMs / 1_000} s`);
     }
     await reader.pause(RETRY_MS);

@@ -6,15 +6,17 @@
 import { invariant } from "../../../../node/core/invariant.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
+import { perform } from "../commands/perform.ts";
 import { idsIn, nextId } from "../ids.ts";
 import { SentTexts } from "../replies/sent-texts.ts";
+import type { Sent } from "../syntax/conditions.ts";
 import { isSecretName } from "../syntax/credentials.ts";
 import { unmatchedRules } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import type { Line } from "../syntax/mistake.ts";
-import { type Read, type Request, renderMessage } from "../syntax/request.ts";
+import { type Outgoing, type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
 import { objectionToReply } from "./acknowledgement.ts";
 import { Cookies } from "./cookies.ts";
@@ -39,6 +41,8 @@ export class Application {
   provenAtMs = 0;
   /** The writes that every read has shown in the proof, the oldest first. */
   provenWrites: readonly Write[] = [];
+  /** The time limit of a command in the setup, if it is above that of a request. */
+  setupMs = 0;
   readonly lessons: Lessons;
   readonly sentTexts: SentTexts;
   /** The values that requests take from each other's exchanges. */
@@ -255,7 +259,7 @@ export class Application {
     let hasSucceeded = false;
     for (const request of this.file.setup.filter((step) => this.#logins.has(step))) {
       const { reply, failure, picked } = await this.#sendStep(via, request, session);
-      if (reply === null || reply.status >= 500) return null;
+      if (reply === null || (reply.status >= 500 && request.command === undefined)) return null;
       // A refusal does not end the login: a request that registers the user succeeds only once.
       hasSucceeded ||= failure === null;
       for (const [part, value] of picked)
@@ -317,7 +321,7 @@ export class Application {
     const { write, writes, reads } = this.file;
     const values = new Map([...drawValues(request.parts), ...given]);
     const sent = renderMessage(request, id, values);
-    const reply = await this.#agent.send(visit, render(request.url, id, values), sent);
+    const reply = await this.#send(visit, { id, values }, sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
     const lackingInRequest = this.#pick(request, "request", sent, base.picked);
     if ("error" in reply) return { ...base, reply: null, failure: reply };
@@ -334,6 +338,16 @@ export class Application {
     const missing = lackingInReply ?? lackingInRequest ?? unmatched;
     const doubt = request === write ? this.#doubtAbout(reply, id, base.picked) : undefined;
     return { ...base, reply, failure: null, missing, doubt };
+  }
+
+  #send(visit: Visit, sent: Sent, message: Outgoing): Promise<HttpReply | HttpFailure> {
+    const { via, request } = visit;
+    const { command, url, content } = request;
+    if (command === undefined)
+      return this.#agent.send(visit, render(url, sent.id, sent.values), message);
+    const leastMs = this.file.setup.includes(request) ? this.setupMs : 0;
+    const how = { ...sent, needsBytes: content !== undefined };
+    return via.run((services, ms) => perform(command, how, services, Math.max(ms, leastMs)));
   }
 
   /** Adds the values that other requests take from a message. Returns one that it lacks. */

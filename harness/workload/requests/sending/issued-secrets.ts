@@ -105,6 +105,10 @@ function secretsInReply(reply: HttpReply): readonly string[] {
       isSecretName(name) ? secretsIn(name, String(value)) : [],
     ),
     ...(json === undefined ? inFields(reply.body) : []),
+    // A command may print a token as a line of its own.
+    ...(json === undefined && reply.exitStatus !== undefined
+      ? reply.body.split("\n").flatMap((line) => secretsIn("", line.trim()))
+      : []),
   ];
   return [...secretsInJson(json, ""), ...named.filter((value) => !isWording(value))];
 }

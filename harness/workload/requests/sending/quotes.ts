@@ -46,7 +46,7 @@ export function partsOf(
   const isSetup = reader.application.file.setup.includes(request);
   const secrets = request.parts.filter(isSecret).map((part) => [part, HIDDEN] as const);
   const masked = new Map([...values, ...secrets]);
-  const { status, headers, body = "", bytes } = reply ?? {};
+  const { status, exitStatus, headers, body = "", bytes } = reply ?? {};
   const message = reply ?? { body };
   const hidesValues = isSetup && (status ?? 0) < 400 && !hasErrors(message) && body !== "";
   const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
@@ -56,7 +56,9 @@ export function partsOf(
   return [
     clean(`${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`),
     clean(isSetup ? "" : render(request.body, id, masked)),
-    clean(`${status ?? failure?.error}${location}`),
+    exitStatus === undefined
+      ? clean(`${status ?? failure?.error}${location}`)
+      : `exit status ${exitStatus}${body === "" ? "" : ":"}`,
     // A crash may leave a file with its length, and only zeros in it.
     isFile || /^\0+$/.test(text)
       ? describeBytes(bytes ?? Buffer.from(text))

@@ -4,13 +4,13 @@
  *
  * At Level 3 the application restarts between the two, and loses what it kept only in memory.
  */
-import type { HttpReply, HttpSender } from "../../clients/http.ts";
+import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { sendsPasswordToLoginPage } from "../syntax/login.ts";
 import type { Request } from "../syntax/request.ts";
 import type { Lessons } from "./lessons.ts";
 
-export type Sender = Pick<HttpSender, "send">;
+export type Sender = Pick<HttpSender, "send" | "run">;
 
 /** Plain data, with credentials. */
 export interface SetupRecord {
@@ -42,11 +42,15 @@ export function unverifiableIn({ setup, writes, reads }: RequestFile): Request |
 
 /** Replies from `earlier` while it lasts, and then sends. Appends every reply to `received`. */
 export function recording(via: Sender, received: HttpReply[], earlier: HttpReply[] = []): Sender {
+  const next = async (
+    send: () => Promise<HttpReply | HttpFailure>,
+  ): Promise<HttpReply | HttpFailure> => {
+    const reply = earlier.shift() ?? (await send());
+    if (!("error" in reply)) received.push(reply);
+    return reply;
+  };
   return {
-    async send(request) {
-      const reply = earlier.shift() ?? (await via.send(request));
-      if (!("error" in reply)) received.push(reply);
-      return reply;
-    },
+    send: (request) => next(() => via.send(request)),
+    run: (errand) => next(() => via.run(errand)),
   };
 }

@@ -14,7 +14,7 @@ const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
 
 /** One request of the file, with the sender and the cookie jar to use for it. */
 export interface Visit {
-  readonly via: Pick<HttpSender, "send">;
+  readonly via: Pick<HttpSender, "send" | "run">;
   readonly request: Request;
   readonly jar: Cookies;
 }

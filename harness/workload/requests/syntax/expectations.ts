@@ -7,18 +7,20 @@ import { USUAL_STATUS } from "../../../check/requests/answers.ts";
 import type { HttpReply } from "../../clients/http.ts";
 import { type Condition, compileCondition, type Sent } from "./conditions.ts";
 import { entriesOf, jsonOf, valueAt } from "./json.ts";
-import type { Line } from "./mistake.ts";
+import { type Line, mistake } from "./mistake.ts";
 import { statusesIn } from "./rule-grammar.ts";
 import type { Compiler } from "./variables.ts";
 
 export interface Expectation {
-  /** Such as `201` or `2xx`. Empty if the request states none. */
+  /** Such as `201` or `2xx`. Empty if the request states none. A command's are exit statuses. */
   readonly statuses: readonly string[];
   readonly conditions: readonly Condition[];
   /** It is that of a request that changes something, so a 207 may report a refusal. */
   readonly isOfChange: boolean;
 }
 
+/** Above those of signals, a number is meant as a status of HTTP. */
+const EXIT_STATUS_END = 200;
 /** Multi-Status (RFC 4918): the body has a status for each part of the request. */
 const MULTI_STATUS = 207;
 const STATUS_OF_PART = /<(?:[\w.-]+:)?status\b[^<>]*>\s*HTTP\/[\d.]+\s+(\d{3})/g;
@@ -39,6 +41,24 @@ export function parseExpectation(
   return { statuses, conditions, isOfChange };
 }
 
+/**
+ * As `parseExpectation`, for a `COUNT` or an `EXEC`.
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function ofCommand(lines: readonly Line[], compiler: Compiler): Expectation {
+  const ofStatus = lines.filter(({ text }) => /^status\b/.test(text));
+  const statuses = ofStatus.flatMap((line) => {
+    const listed = line.text.replace(/^status(\s*==)?\s*/, "").split(/[\s,]+/);
+    if (listed.every((it) => /^\d+$/.test(it) && Number(it) < EXIT_STATUS_END)) return listed;
+    throw mistake(line, "a command has an exit status", "Success is # @expect status 0.");
+  });
+  const others = lines.filter((line) => !ofStatus.includes(line));
+  const expectation = parseExpectation(others, compiler);
+  const ofHeader = expectation.conditions.find(({ section }) => section === "headers");
+  if (ofHeader !== undefined) throw mistake(ofHeader, "a command has no headers");
+  return { ...expectation, statuses };
+}
+
 export function isSuccess(status: number): boolean {
   return status >= 200 && status < 300;
 }
@@ -54,11 +74,13 @@ export function objectionTo(
   isRedirectAccepted: boolean,
 ): string | null {
   const { statuses, conditions } = expectation;
-  const { status } = reply;
+  const { status, exitStatus } = reply;
+  const got = exitStatus === undefined ? `status ${status}` : `exit status ${exitStatus}`;
+  const usual = exitStatus === undefined ? USUAL_STATUS : "0";
   const isExpected = hasStatus(reply, statuses) || (statuses.length === 0 && isRedirectAccepted);
-  if (!isExpected) return `status ${status}, expected ${statuses.join(" or ") || "2xx"}`;
+  if (!isExpected) return `${got}, expected ${statuses.join(" or ") || usual}`;
   const unmet = conditions.find((condition) => !condition.holds(reply, sent));
-  if (unmet !== undefined) return `status ${status}, expected ${unmet.text}`;
+  if (unmet !== undefined) return `${got}, expected ${unmet.text}`;
   const failure = failureInBody(reply, expectation);
   return failure === undefined ? null : `status ${status} ${failure}`;
 }
@@ -97,8 +119,9 @@ export function resultsOf(reply: HttpReply, expectation: Expectation, sent: Sent
   return [isServed, ...conditions.map((condition) => condition.holds(reply, sent))];
 }
 
-function hasStatus({ status }: HttpReply, statuses: readonly string[]): boolean {
+function hasStatus({ status, exitStatus }: HttpReply, statuses: readonly string[]): boolean {
   if (statuses.length === 0) return isSuccess(status);
+  if (exitStatus !== undefined) return statuses.map(Number).includes(exitStatus);
   return statuses.some((listed) => `${status}`.startsWith(listed.replace("xx", "")));
 }
 
@@ -114,7 +137,9 @@ function failureInBody(reply: HttpReply, expectation: Expectation): string | und
   return refused === undefined ? undefined : `with a part of status ${refused}`;
 }
 
-export function hasErrors(reply: { readonly body: string }): boolean {
+export function hasErrors(reply: Pick<HttpReply, "body" | "exitStatus">): boolean {
+  // A command reports a failure by its exit status, and a table may have that name.
+  if (reply.exitStatus !== undefined) return false;
   // Avoids parsing a long reply that cannot have that field.
   if (!reply.body.includes('"errors"')) return false;
   const errors = valueAt(jsonOf(reply), ["errors"]);

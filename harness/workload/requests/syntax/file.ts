@@ -7,6 +7,7 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
+import { USUAL_STATUS } from "../../../check/requests/answers.ts";
 import { addNamesakeSecret, addSecret, isWording } from "../../../support/secrets.ts";
 import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn, namesIn } from "./credentials.ts";
@@ -91,7 +92,8 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   const sent = [...writes, ...setup, ...reads];
   const unsent = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
   const sendsId = writes.some((request) => uses(request, "id"));
-  if (!sendsId && reads.some((read) => !hasRule(read) || read.by === "id"))
+  const finding = reads.filter(({ command }) => command?.kind !== "count");
+  if (!sendsId && finding.some((read) => !hasRule(read) || read.by === "id"))
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
   refuseMeant(unsent, { ...roles, reads: reads.map(({ block }) => block) }, sendsId);
   refuseLookUp(setup, setupOf(writes, sources));
@@ -150,7 +152,10 @@ function compileRead(block: Block, sources: Sources): Read {
   const byReply = isByLast ? "reply" : "step";
   const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
   const allows = allowancesOf(block, sources.roles.writes);
-  return { ...request, name: nameOf(block), by, ...(allows && { allows }) };
+  // By its exit status alone, a command such as `test -f` tells a write from an absent one.
+  const isByStatus = request.command !== undefined && !isListing;
+  const rules = request.rules.map((it) => (isByStatus && it === USUAL_STATUS ? "status 0" : it));
+  return { ...request, rules, name: nameOf(block), by, ...(allows && { allows }) };
 }
 
 /** @param retried the requests that can be retried */
@@ -186,6 +191,7 @@ function notesOnSetup(
   return setup
     .filter(({ block }) => used.includes(block) && !roles.setup.includes(block))
     .filter((request) => request.method !== "GET" && !isLogin(request, credentials))
+    .filter(({ command }) => command === undefined)
     .map(
       ({ at, block }) =>
         `${at}: ${nameOf(block)} is sent only once, as setup. To send it with each write, name both requests write-…; otherwise name it setup-…`,
@@ -240,7 +246,8 @@ function refuseLookUp(setup: readonly Request[], ofWrite: readonly Request[]): v
 
 /** @param mayFollow the whole URL may be one that an earlier request returned */
 function originOf(request: Request, mayFollow: boolean): readonly Origin[] {
-  const { url, at } = request;
+  const { url, at, command } = request;
+  if (command !== undefined) return [];
   const end = url.findIndex(({ from }) => from !== "file" && from !== "environment");
   const start = render(end < 0 ? url : url.slice(0, end), 0, new Map());
   if (start === "" && mayFollow) return [];

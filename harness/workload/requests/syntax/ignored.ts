@@ -6,7 +6,7 @@ import { distance } from "fastest-levenshtein";
 import { CHECKING, isComment, isNearly } from "./directives.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { NAMES_HINT, nameOf, type Roles } from "./roles.ts";
-import type { Block } from "./syntax.ts";
+import { type Block, isCommand } from "./syntax.ts";
 
 /** Two swapped letters are two edits. */
 const TYPO_EDITS_MAX = 2;
@@ -30,6 +30,11 @@ export function refuseMeant(ignored: readonly Block[], roles: Roles, sendsId: bo
     const directive = block.directives.find(({ name }) => CHECKING.includes(name));
     if (directive !== undefined)
       throw mistake(directive, `the request of this @${directive.name} would be ignored`, hint);
+    // No editor sends a command, so it is meant for the test.
+    if (isCommand(block)) {
+      const names = `Name it read-… or, for an EXEC, setup-…. ${REMOVE}`;
+      throw mistake(block.start, "this command would be ignored", names);
+    }
     if (!hasRead && usesId(block))
       throw mistake(block.start, "this request uses {{id}}, but would be ignored", hint);
   }

@@ -26,13 +26,14 @@ const goesToLoginPage = ({ block, url }: Request): boolean =>
   isLoginPage(`${nameOf(block)} ${render(url, 0, new Map())}`);
 const sendsPassword = ({ body }: Request): boolean => PASSWORD.test(render(body, 0, new Map()));
 
+/** A command is repeated only for its output. Its password may be that of a database. */
 function looksLikeLogin(request: Request): boolean {
-  return goesToLoginPage(request) || sendsPassword(request);
+  return request.command === undefined && (goesToLoginPage(request) || sendsPassword(request));
 }
 
 /** A registration or a change of settings may have one of the two signs. */
 export function sendsPasswordToLoginPage(request: Request): boolean {
-  return goesToLoginPage(request) && sendsPassword(request);
+  return request.command === undefined && goesToLoginPage(request) && sendsPassword(request);
 }
 
 /**

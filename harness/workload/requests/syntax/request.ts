@@ -7,9 +7,10 @@ import type { ReadDescription } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
 import { addSecret } from "../../../support/secrets.ts";
 import type { HttpRequest } from "../../clients/http.ts";
-import { type Expectation, parseExpectation, rulesOf } from "./expectations.ts";
+import { type Command, compileCommand } from "./commands.ts";
+import { type Expectation, ofCommand, parseExpectation, rulesOf } from "./expectations.ts";
 import { type Line, mistake } from "./mistake.ts";
-import { type Block, parseRequest, type RawRequest } from "./syntax.ts";
+import { type Block, isCommand, parseRequest, type RawRequest } from "./syntax.ts";
 import {
   Compiler,
   render,
@@ -23,6 +24,8 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
   readonly block: Block;
   /** Its file and line. */
   readonly at: string;
+  /** Present for a `COUNT` or an `EXEC`. `url` is then the rest of its first line. */
+  readonly command?: Command;
   readonly url: Template;
   readonly headers: readonly (readonly [name: string, value: Template])[];
   readonly body: Template;
@@ -54,6 +57,39 @@ export const DEFAULT_HEADERS = { accept: "*/*", "user-agent": "faultline" };
 export function compileRequest(block: Block, sources: Sources): Request {
   const raw = parseRequest(block);
   const compiler = new Compiler(sources, block);
+  const sent = isCommand(block)
+    ? { headers: [], ...compileCommand(block, withScript(raw, sources), compiler, sources) }
+    : compileHttp(raw, compiler, sources);
+  const message = [...sent.url, ...sent.headers.flatMap(([, value]) => value), ...sent.body];
+  const { method, flags } = raw;
+  const rules = compileRules(block, method, compiler, sources);
+  const conditions = [...rules.expectation.conditions, ...(rules.undone?.conditions ?? [])];
+  const random = conditions.find(({ parts }) =>
+    parts.some((part) => part.from === "dynamic" && !message.includes(part)),
+  );
+  if (random !== undefined) {
+    const hint = "Use a value that was sent, as in {{write.request.body.$.key}}.";
+    throw mistake(random, "this rule has a generated value that its request does not send", hint);
+  }
+  const parts = [...message, ...conditions.flatMap((condition) => condition.parts)];
+  const notes = notesOn(block, raw);
+  return { block, at: raw.url.at, method, flags, ...sent, parts, ...rules, notes };
+}
+
+/** A command that is only `< ./file` is that file. Among other lines, `<` is the shell's. */
+function withScript(raw: RawRequest, sources: Sources): RawRequest {
+  const [line, second] = raw.body;
+  const include = line && !second ? parseInclude(line.text, sources.folder) : undefined;
+  if (line === undefined || include === undefined) return raw;
+  const texts = contentOf(line, include.file, sources).toString().split(/\r?\n/);
+  return { ...raw, body: texts.map((text) => ({ ...line, text })) };
+}
+
+function compileHttp(
+  raw: RawRequest,
+  compiler: Compiler,
+  sources: Sources,
+): Pick<Request, "url" | "headers" | "body"> {
   const header = (wanted: string): Line | undefined =>
     raw.headers.find(({ name }) => name.toLowerCase() === wanted);
   const login = header("authorization");
@@ -69,21 +105,7 @@ export function compileRequest(block: Block, sources: Sources): Request {
     (line) => [line.name.toLowerCase(), compiler.compile(line)] as const,
   );
   const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], 0, new Map());
-  const body = compileBody(raw.body, type, compiler, sources);
-  const message = [...url, ...headers.flatMap(([, value]) => value), ...body];
-  const { method, flags } = raw;
-  const rules = compileRules(block, method, compiler, sources);
-  const conditions = [...rules.expectation.conditions, ...(rules.undone?.conditions ?? [])];
-  const random = conditions.find(({ parts }) =>
-    parts.some((part) => part.from === "dynamic" && !message.includes(part)),
-  );
-  if (random !== undefined) {
-    const hint = "Use a value that was sent, as in {{write.request.body.$.key}}.";
-    throw mistake(random, "this rule has a generated value that its request does not send", hint);
-  }
-  const parts = [...message, ...conditions.flatMap((condition) => condition.parts)];
-  const notes = notesOn(block, raw);
-  return { block, at: raw.url.at, method, flags, url, headers, body, parts, ...rules, notes };
+  return { url, headers, body: compileBody(raw.body, type, compiler, sources) };
 }
 
 function compileRules(
@@ -98,7 +120,9 @@ function compileRules(
   const [sameBytes, second] = lines.filter(({ text }) => SAME_BYTES.test(text));
   if (second !== undefined) throw mistake(second, "a reply can equal only one file");
   const others = lines.filter((rule) => rule !== sameBytes);
-  const expectation = parseExpectation(others, compiler, isChange);
+  const parse = (rules: readonly Line[], isOfChange = false): Expectation =>
+    isCommand(block) ? ofCommand(rules, compiler) : parseExpectation(rules, compiler, isOfChange);
+  const expectation = parse(others, isChange);
   const content = sameBytes && compileContent(sameBytes, compiler, sources);
   if (sameBytes !== undefined && !isRead)
     throw mistake(sameBytes, "only a read can require the bytes of a file");
@@ -110,7 +134,7 @@ function compileRules(
     expectation,
     content,
     rules: [...rulesOf(expectation), ...(sameBytes ? [sameBytes.text] : [])],
-    undone: firstUndone && parseExpectation(undoneLines, compiler),
+    undone: firstUndone && parse(undoneLines),
     undoneRules: undoneLines.map(({ text }) => text),
   };
 }
@@ -168,12 +192,7 @@ export function parseInclude(
 function included(line: Line, compiler: Compiler, sources: Sources): Template | undefined {
   const include = parseInclude(line.text, sources.folder);
   if (include === undefined) return undefined;
-  let content: string | Buffer;
-  try {
-    content = sources.inputs.content(include.file);
-  } catch (error: unknown) {
-    throw mistake(line, messageOf(error));
-  }
+  const content = contentOf(line, include.file, sources);
   const isUtf8 = /^(utf8)?$/.test(include.encoding);
   if (typeof content === "string" && isUtf8) return compiler.compile({ ...line, text: content });
   // Text in another encoding would go out with its variables unfilled.
@@ -181,6 +200,14 @@ function included(line: Line, compiler: Compiler, sources: Sources): Template | 
   if (typeof content === "string" || isOtherText || line.text.startsWith("<@"))
     throw mistake(line, "only files of UTF-8 text can have variables", "Save the file as UTF-8.");
   return [{ from: "bytes", text: `[${content.length} bytes]`, bytes: content }];
+}
+
+function contentOf(line: Line, file: string, { inputs }: Sources): string | Buffer {
+  try {
+    return inputs.content(file);
+  } catch (error: unknown) {
+    throw mistake(line, messageOf(error));
+  }
 }
 
 export type Outgoing = Omit<HttpRequest, "url">;

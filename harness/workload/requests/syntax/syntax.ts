@@ -56,6 +56,7 @@ const SEPARATOR = /^\s*#{3,}(?!\s*@name\b)(.*)/;
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
 const METHOD =
   /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|PROPFIND|PROPPATCH|MKCOL|MKCALENDAR|REPORT|SEARCH|COPY|MOVE|LOCK|UNLOCK)\s+/i;
+const COMMAND = /^\s*(COUNT|EXEC)(?:\s+(.*))?$/i;
 const HEADER = /^\s*([\w!$%&'*+.^`|~-]+)\s*:(.*)/;
 /** Tells an editor where to save a reply, or where it saved one. */
 const RESPONSE_FILE = /^(?:>>!?|<>)\s/;
@@ -67,8 +68,7 @@ export function parseSyntax(text: string, file: string): Syntax {
   const sections = sectionsOf(text, file);
   const last = sections.findLast(({ lines }) => lines.some(isOfRequest));
   for (const section of sections) {
-    const { scripts, others } = takeScripts(section.lines);
-    const lines = others.filter((line) => !RESPONSE_FILE.test(line.text));
+    const { scripts, lines, marked } = partsOf(section.lines);
     const first = lines.findIndex(isOfRequest);
     const end = lines.findLastIndex(isOfRequest) + 1;
     const index = blocks.length;
@@ -79,8 +79,8 @@ export function parseSyntax(text: string, file: string): Syntax {
       const definition = { ...line, text: value.trim(), before };
       variables.set(name, [...(variables.get(name) ?? []), definition]);
     }
-    const directives = lines.flatMap((line) => directiveOf(line) ?? []);
-    refuseMisplaced(lines, section === last);
+    const directives = marked.flatMap((line) => directiveOf(line) ?? []);
+    refuseMisplaced(marked, section === last);
     for (const line of directives.filter(({ name }) => name === "environment")) {
       environment ??= line;
       if (line.text !== environment.text)
@@ -92,6 +92,30 @@ export function parseSyntax(text: string, file: string): Syntax {
     blocks.push({ index, names, title: section.title, start, rest, directives, scripts });
   }
   return { blocks, variables, environment };
+}
+
+/**
+ * Takes out what only an editor acts on, unless it is in a shell command.
+ * @returns `marked` are the lines among which directives are looked for
+ */
+function partsOf(all: readonly Line[]): { scripts: Script[]; lines: Line[]; marked: Line[] } {
+  const { scripts, others } = takeScripts(all);
+  const lines = others.filter((line) => !RESPONSE_FILE.test(line.text));
+  const start = lines.find(isOfRequest);
+  if (start === undefined || !isCommand({ start })) return { scripts, lines, marked: lines };
+  const head = takeScripts(all.slice(0, all.indexOf(start) + 1));
+  const body = all.slice(all.indexOf(start) + 1);
+  const marked = body.filter((line) => !isComment(line) || line.text.includes("@"));
+  return {
+    scripts: head.scripts,
+    lines: [...head.others, ...body],
+    marked: [...head.others, ...marked],
+  };
+}
+
+/** Whether it is a `COUNT` or an `EXEC`. */
+export function isCommand({ start }: Pick<Block, "start">): boolean {
+  return COMMAND.test(start.text);
 }
 
 function sectionsOf(text: string, file: string): readonly { title: string; lines: Line[] }[] {
@@ -140,6 +164,7 @@ function isCommentedOutRequest({ text }: Line): boolean {
 export function parseRequest(block: Block): RawRequest {
   const { start } = block;
   const flags = flagsOf(block);
+  if (isCommand(block)) return parseCommand(block, flags);
   const blank = block.rest.findIndex(isBlank);
   const head = block.rest
     .slice(0, blank < 0 ? undefined : blank)
@@ -161,11 +186,28 @@ export function parseRequest(block: Block): RawRequest {
 
   const tail = blank < 0 ? [] : block.rest.slice(blank);
   const body = tail.filter((line) => !isComment(line));
-  const second = body.find(({ text }) => /^[A-Z]{3,10} +(https?:\/\/|\{\{)/.test(text));
-  if (second !== undefined) throw mistake(second, "a line with ### must come before this request");
+  refuseSecond(body, /^[A-Z]{3,10} +(https?:\/\/|\{\{)|^(COUNT|EXEC) +[\w.-]+( +\/\S*)?\s*$/);
   while (body[0] !== undefined && isBlank(body[0])) body.shift();
   const dropped = tail.filter(isComment);
   return { flags, method: method.toUpperCase(), url, headers, body, dropped };
+}
+
+function parseCommand({ start, rest }: Block, flags: readonly string[]): RawRequest {
+  const [, method = "", target = ""] = COMMAND.exec(start.text) ?? [];
+  const body = rest.slice(Math.max(0, rest.findIndex(isOfRequest)));
+  refuseSecond(body, /^[A-Z]{3,10} +https?:\/\/|^(COUNT|EXEC) +[\w.-]+( +\/\S*)?\s*$/);
+  const handler = body.find(({ text }) => /^\s*>\s*\{%/.test(text));
+  if (handler !== undefined) {
+    const hint = "Use its output directly, as in {{setup.response.body}}.";
+    throw mistake(handler, "a command cannot have a script", hint);
+  }
+  const url = { ...start, text: target.trim() };
+  return { flags, method: method.toUpperCase(), url, headers: [], body, dropped: [] };
+}
+
+function refuseSecond(body: readonly Line[], start: RegExp): void {
+  const second = body.find(({ text }) => start.test(text));
+  if (second !== undefined) throw mistake(second, "a line with ### must come before this request");
 }
 
 function continuesUrl(url: string, line: string): boolean {

@@ -50,6 +50,7 @@ export interface Sources extends Syntax {
   readonly folder: string;
 }
 
+export const VARIABLE = /\{\{(?!\{)(.*?)\}\}/;
 const REFERENCE = /^([^\s.]+)\.(request|response)\.(body|headers)(?:\.(.+))?$/;
 /** Bounds the expansion, which is exponential if each variable uses the next one twice. */
 const PARTS_MAX = 10_000;
@@ -73,7 +74,7 @@ export class Compiler {
     if (line.text.includes(UNDECODABLE))
       throw mistake(line, "this line is not UTF-8 text", "Save the file as UTF-8.");
     const parts: Part[] = [];
-    for (const [index, text] of line.text.split(/\{\{(?!\{)(.*?)\}\}/).entries()) {
+    for (const [index, text] of line.text.split(VARIABLE).entries()) {
       if (index % 2 === 0) parts.push({ from: "file", text });
       else parts.push(...this.#expand({ at: line.at, text: text.trim() }));
       if (parts.length > PARTS_MAX) throw mistake(line, "it has too many variables");

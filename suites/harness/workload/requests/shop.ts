@@ -89,6 +89,8 @@ interface Setting {
   readonly extraMs?: () => number;
   /** The shop has every host that the file names. */
   readonly hasServices?: boolean;
+  /** Where COUNT and EXEC go. */
+  readonly services?: Endpoint["services"];
   /** Hides the secrets of the system, as those of a compose file. */
   readonly redact?: (text: string) => string;
 }
@@ -103,7 +105,7 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
   const deployment = { identity: shop, redact, ...(copy && { startCopy }) };
   const port = await shop.listen(t);
   const tunnel = setting.hasServices && { tunnel: () => connect(port, "127.0.0.1") };
-  const target = { ...endpointOf(port), ...tunnel, deployment };
+  const target = { ...endpointOf(port), ...tunnel, deployment, services: setting.services };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const nextRun = () => startRun(t, file, target, setting);
   // Another process has its own copy of the file, and knows the deployment only by its setup.
