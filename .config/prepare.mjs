@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
-import { ignoreInternalDeclarations } from "./pack-declarations.mjs";
+import { ignoreUnusedModules } from "./pack-modules.mjs";
 
 /** `git archive` fills this in (.gitattributes). npm downloads archives from hosts like GitHub. */
 const ARCHIVED_COMMIT = "$Format:%H$";
@@ -12,7 +12,7 @@ const ARCHIVED_COMMIT = "$Format:%H$";
 // npx runs this script whenever it starts the command from a checkout.
 if (process.env.npm_command !== "exec" || !existsSync("dist/bin")) {
   execFileSync(process.execPath, [".config/build.mjs", "--declaration"], { stdio: "inherit" });
-  ignoreInternalDeclarations();
+  ignoreUnusedModules();
   const { checkedOutCommit, COMMIT_FILE } = await import("../dist/harness/record/origin.js");
   const archived = ARCHIVED_COMMIT.startsWith("$") ? "unknown" : ARCHIVED_COMMIT;
   writeFileSync(COMMIT_FILE, `${checkedOutCommit(".") ?? archived}\n`);

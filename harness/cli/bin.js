@@ -2,8 +2,11 @@
 import { existsSync } from "node:fs";
 
 // The bundle starts faster. With --enable-source-maps, stack traces name the source files instead.
-const entry = process.sourceMapsEnabled ? "chaos/cli/main.js" : "bin/harness/cli.js";
-const main = new URL(`../../dist/${entry}`, import.meta.url);
+// Only a checkout has the modules and their maps.
+const modules = "../../dist/chaos/cli/main.js";
+const isTraced = process.sourceMapsEnabled && existsSync(new URL(modules, import.meta.url));
+const entry = isTraced ? modules : "../../dist/bin/harness/cli.js";
+const main = new URL(entry, import.meta.url);
 if (existsSync(main)) {
   await import(main.href);
 } else {

@@ -139,7 +139,7 @@ function addressOf(text: string): string {
  */
 function buildId(): string {
   const hash = createHash("sha256");
-  for (const folder of ["node", "harness", "chaos"].map(builtFile)) {
+  for (const folder of ["bin/harness", "node/guests"].map(builtFile)) {
     const names = readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((name) => /\.(js|wasm)$/.test(name))
       .map((name) => name.replaceAll("\\", "/"));

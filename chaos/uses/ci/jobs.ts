@@ -3,6 +3,8 @@
  * `openJobs`, and keep them busy with `drain`. A thread either simulates a run, which keeps one
  * core busy, or drives a cluster of real processes.
  */
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { Piscina } from "piscina";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
@@ -40,14 +42,18 @@ export interface Jobs {
   close(): Promise<void>;
 }
 
-/** The threads' entry point. As in bin.js, --enable-source-maps selects the unbundled modules. */
-const WORKER = `${process.sourceMapsEnabled ? "chaos/uses/ci" : "bin/harness"}/worker.js`;
+/** The threads' entry point. As in bin.js, --enable-source-maps selects a checkout's modules. */
+function workerFile(): string {
+  const module = fileURLToPath(new URL("./worker.js", import.meta.url));
+  const isTraced = process.sourceMapsEnabled && existsSync(module);
+  return isTraced ? module : builtFile("bin/harness/worker.js");
+}
 
 /** @throws HarnessError NOT_BUILT */
 export function openJobs(count: number, place: Place, cpus?: readonly number[]): Jobs {
   const { cwd, env, signal, onFinding } = place;
   const pool = new Piscina<JobRequest, JobAnswer>({
-    filename: builtFile(WORKER),
+    filename: workerFile(),
     name: "runSeed",
     // Waiting in Atomics would keep an idle thread from closing its ports.
     atomics: "disabled",

@@ -62,8 +62,10 @@ function deadReferences(paths: readonly string[]): readonly string[] {
     .flatMap((page) =>
       targetsIn(page, /\]\((?!https?:)([^)#]+)/g).map((target) => join(dirname(page), target)),
     );
-  const cited = paths
-    .filter((path) => /^dist\/(?!bin\/).*\.js$/.test(path))
+  // The package has most of these modules only in its bundles.
+  const cited = readdirSync("dist", { recursive: true, encoding: "utf8" })
+    .map((path) => `dist/${path}`)
+    .filter((path) => /^dist\/(?!bin\/|suites\/).*\.js$/.test(path))
     .flatMap((file) => targetsIn(file, /^(?!\s*(?:\/\/|\/?\*)).*?\b(docs\/[\w/-]+\.md)/gm));
   return [...new Set([...links, ...cited])].filter((target) => !paths.includes(target));
 }
@@ -118,6 +120,14 @@ await t.test("a scenario runs by command, through the embedded proxy too", async
       commit: head,
     });
   }
+});
+
+await t.test("threads and pages work with source maps, which the package lacks", async (t) => {
+  const run = execa({ ...options, env: { ...env, NODE_OPTIONS: "--enable-source-maps" } });
+  const sim = await run`npx --no-install faultline sim level2/kill-active --seeds 1..2 --jobs 2`;
+  t.equal(sim.exitCode, 0, sim.stderr.slice(-500));
+  const report = await run`npx --no-install faultline report`;
+  t.equal(report.exitCode, 0, report.stderr.slice(-500));
 });
 
 await t.test("the suite of the documentation passes with plain tap, and by command", async (t) => {
