@@ -8,16 +8,32 @@ const COMMON_FIELDS = ["on", "forMs", "impairs"];
 
 const SAME_IN_SIM = /^the same( with a simulated \w+)?$/;
 
+/** The cells of a field's row, which begin with its name. */
+type FieldRow = readonly [name: string, flag: string, meaning: string, fallback: string];
+
+const keyOf = (row: FieldRow): string => row.join("|");
+
 export function faultReference(): string {
   const sorted = FAULTS.toSorted((left, right) => (left.name < right.name ? -1 : 1));
-  return blocks(...sorted.map(faultSection));
+  const shared = sharedRows(sorted.flatMap(fieldRows));
+  return blocks(
+    ...sorted.map((fault) => faultSection(fault, shared)),
+    "## Shared fields",
+    fieldTable([...shared.values()]),
+  );
 }
 
-function faultSection(fault: AnyFault): string {
-  const { name, summary, effect, proves, fields, flags = {} } = fault;
-  const rows = Object.entries(fields)
+/** The rows that several faults have alike, by their keys. The page gives each of them once. */
+function sharedRows(rows: readonly FieldRow[]): ReadonlyMap<string, FieldRow> {
+  const keys = rows.map(keyOf);
+  const repeated = rows.filter((row, index) => keys.indexOf(keyOf(row)) < index);
+  return new Map(repeated.map((row) => [keyOf(row), row]));
+}
+
+function fieldRows({ fields, flags = {} }: AnyFault): readonly FieldRow[] {
+  return Object.entries(fields)
     .filter(([field]) => !COMMON_FIELDS.includes(field))
-    .map(([field, schema]) => {
+    .map(([field, schema]): FieldRow => {
       const { flag, help = "" } = flags[field] ?? {};
       const fallback: unknown = v.getDefault(schema);
       return [
@@ -27,6 +43,17 @@ function faultSection(fault: AnyFault): string {
         fallback === undefined ? "" : code(JSON.stringify(fallback).replaceAll('"', "")),
       ];
     });
+}
+
+function fieldTable(rows: readonly FieldRow[]): string {
+  return rows.length === 0 ? "" : table(["Field", "Flag", "Meaning", "Default"], rows);
+}
+
+function faultSection(fault: AnyFault, shared: ReadonlyMap<string, FieldRow>): string {
+  const { name, summary, effect, proves } = fault;
+  const rows = fieldRows(fault);
+  const ownRows = rows.filter((row) => !shared.has(keyOf(row)));
+  const sharedNames = rows.filter((row) => shared.has(keyOf(row))).map(([field]) => field);
   return blocks(
     `### ${name}`,
     sentence(summary),
@@ -34,7 +61,8 @@ function faultSection(fault: AnyFault): string {
       `- ${sentence(effect.local)}`,
       ...(SAME_IN_SIM.test(effect.sim) ? [] : [`- In \`sim\`: ${effect.sim}.`]),
       `- Evidence: ${proves}.`,
+      ...(sharedNames.length === 0 ? [] : [`- Shared fields: ${sharedNames.join(", ")}.`]),
     ].join("\n"),
-    rows.length === 0 ? "" : table(["Field", "Flag", "Meaning", "Default"], rows),
+    fieldTable(ownRows),
   );
 }
