@@ -84,10 +84,3 @@ export interface HistoryLag {
 }
 
 export type HistoryLine = HistoryHeader | HistoryEvent | HistoryPhase | HistoryLag;
-
-/** A line as a file has it: its `details` are not validated yet. */
-export type StoredLine = WithAnyDetails<HistoryLine>;
-
-type WithAnyDetails<Line> = Line extends HistoryEvent
-  ? Omit<Line, "details"> & { readonly details?: unknown }
-  : Line;

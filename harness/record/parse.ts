@@ -7,7 +7,6 @@
 
 import * as v from "valibot";
 import { asRunEvent } from "./events.ts";
-import type { StoredLine } from "./history-line.ts";
 import { requestDetailsSchema } from "./request-schema.ts";
 import type {
   HistoryEvent,
@@ -45,24 +44,10 @@ const PHASES = {
   end: true,
 } as const satisfies Record<HistoryPhase["phase"], true>;
 
-export const BAD_DETAILS = '"details" must be those of a request file (docs/reference/record.md)';
+const BAD_DETAILS = '"details" must be those of a request file (docs/reference/record.md)';
 
 /** A line of today's format. The lines of a file go through `HistoryDoor` instead. */
 export function parseHistoryLine(value: unknown): Parsed<HistoryLine> {
-  const parsed = parseStoredLine(value);
-  return parsed.ok ? withValidDetails(parsed.value) : parsed;
-}
-
-export function withValidDetails(line: StoredLine): Parsed<HistoryLine> {
-  if (hasValidDetails(line)) return right(line);
-  return wrong(BAD_DETAILS);
-}
-
-function hasValidDetails(line: StoredLine): line is HistoryLine {
-  return !("details" in line) || v.is(requestDetailsSchema, line.details);
-}
-
-export function parseStoredLine(value: unknown): Parsed<StoredLine> {
   if (!isFields(value)) return wrong("expected an object");
   const type = value["type"];
   if (type === "header") return parseHeader(value);
@@ -102,7 +87,7 @@ export function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-function parseHeader(fields: Fields): Parsed<StoredLine> {
+function parseHeader(fields: Fields): Parsed<HistoryLine> {
   const { schema, scenario, seed } = fields;
   if (typeof schema !== "number") return wrong('"schema" must be a number');
   if (typeof scenario !== "string") return wrong('"scenario" must be a string');
@@ -114,11 +99,12 @@ function parseOperation(
   fields: Fields,
   type: HistoryEvent["type"],
   at: number,
-): Parsed<StoredLine> {
+): Parsed<HistoryLine> {
   const { process, op, value, error, workload, body, details } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
   if (type === "invoke") return parseInvoke(fields, { at, process, op });
+  if (details !== undefined && !v.is(requestDetailsSchema, details)) return wrong(BAD_DETAILS);
   const common = { at, process, op, ...(details !== undefined && { details }) };
   if (type === "ok") {
     const line = { type, ...common, value: (value ?? null) as Json };
@@ -133,7 +119,7 @@ function parseOperation(
 function parseInvoke(
   fields: Fields,
   common: { readonly at: number; readonly process: number; readonly op: number },
-): Parsed<StoredLine> {
+): Parsed<HistoryLine> {
   const { f, key, expected, site, vm, node, workload } = fields;
   const value = fields["value"] ?? null;
   const role = fields["role"] ?? "load";

@@ -37,12 +37,12 @@ export interface RecordFile<Line> {
  * @throws HarnessError BAD_RECORD naming file and line
  */
 export function* historyLines(path: string): Generator<HistoryLine, Truncation | null> {
-  const door = new HistoryDoor(path, (line, why) => badRecord(path, line, why));
+  const door = new HistoryDoor(path);
   let count = 0;
-  const parse = (value: unknown, line: number): Parsed<HistoryLine | null> => {
+  const parse = (value: unknown): Parsed<HistoryLine | null> => {
     count += 1;
     if (!isFields(value) || (value["type"] === "header") === (count === 1))
-      return door.admit(value, line);
+      return door.admit(value);
     const why = count === 1 ? "the first line must be the header" : "a second header";
     return { ok: false, why };
   };
@@ -116,13 +116,13 @@ function collect<Line>(source: Generator<Line, Truncation | null>): RecordFile<L
 
 function* parsedLines<Line>(
   path: string,
-  parse: (value: unknown, line: number) => Parsed<Line | null>,
+  parse: (value: unknown) => Parsed<Line | null>,
 ): Generator<Line, Truncation | null> {
   for (const { text, line, isWhole } of rawLines(path)) {
     if (text.trim() === "") continue;
     const json = parseJson(text);
     if (!json.ok && !isWhole) return { line, text };
-    const parsed = json.ok ? parse(json.value, line) : json;
+    const parsed = json.ok ? parse(json.value) : json;
     if (!parsed.ok) throw badRecord(path, line, parsed.why);
     if (parsed.value !== null) yield parsed.value;
   }
@@ -178,7 +178,7 @@ export function parseJson(text: string): Parsed<unknown> {
     const value: unknown = JSON.parse(text);
     return { ok: true, value };
   } catch (error: unknown) {
-    return { ok: false, why: error instanceof Error ? error.message : "not JSON" };
+    return { ok: false, why: messageOf(error) };
   }
 }
 

@@ -75,11 +75,11 @@ function parseOwn(text: string, name: string, model?: ModelName): Omit<History, 
   let count = 0;
   const refusal = (line: number, why: string): Error =>
     isArray ? badHistory(name, null, `element ${line}: ${why}`) : badHistory(name, line, why);
-  const door = new HistoryDoor(name, refusal);
+  const door = new HistoryDoor(name);
   const { lines: current, truncated } = jsonEvents(text, name, (event, line) => {
     const [type, op, f] = ["type", "op", "f"].map((field) => fieldOf(event, field));
     if (type === "invoke") open.set(op, event);
-    const parsed = door.admit(asRecorded(event, open.get(op), implied), line);
+    const parsed = door.admit(asRecorded(event, open.get(op), implied));
     if (type !== "invoke") open.delete(op);
     if (!parsed.ok) throw refusal(line, parsed.why + (typeof f === "string" ? modelHint(f) : ""));
     count += 1;

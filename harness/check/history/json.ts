@@ -22,8 +22,9 @@ export function jsonEvents<Event>(
   convert: (event: Json, line: number) => Event | null,
 ): RecordFile<Event> {
   const lines: Event[] = [];
-  const add = (event: Json, line: number): void => {
-    if (isTooDeep(event, 0)) throw badHistory(name, line, TOO_DEEP);
+  const add = (event: Json, line: number, length = text.length): void => {
+    // Each level takes two brackets, so most lines are too short to need the search.
+    if (length > 2 * DEPTH_MAX && isTooDeep(event, 0)) throw badHistory(name, line, TOO_DEEP);
     const converted = convert(event, line);
     if (converted !== null) lines.push(converted);
   };
@@ -37,7 +38,7 @@ export function jsonEvents<Event>(
     const json = parseExactly(raw.text);
     if (!json.ok && !raw.isWhole) return { lines, truncated: raw };
     if (!json.ok) throw badHistory(name, raw.line, json.why);
-    add(json.value as Json, raw.line);
+    add(json.value as Json, raw.line, raw.text.length);
   }
   return { lines, truncated: null };
 }

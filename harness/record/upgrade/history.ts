@@ -4,30 +4,21 @@
  * only in the read-back of a request file. There is one line for each stored line, since messages
  * and `trace` name lines by their numbers.
  */
-import type { HistoryLine, StoredLine } from "../history-line.ts";
-import {
-  BAD_DETAILS,
-  type Fields,
-  isFields,
-  type Parsed,
-  parseStoredLine,
-  withValidDetails,
-} from "../parse.ts";
+import type { HistoryLine } from "../history-line.ts";
+import { type Fields, isFields, type Parsed, parseHistoryLine } from "../parse.ts";
 import { HISTORY_SCHEMA, knownSchema } from "../schemas.ts";
-import { areOldDetails } from "./request-schema.ts";
-import { mayBeOfRequestFile, withRestatedRequests } from "./requests.ts";
+import { OldDetailsReader } from "./request-schema.ts";
+import { type HeldLine, mayBeOfRequestFile, withRestatedRequests } from "./requests.ts";
 
 export class HistoryDoor {
   readonly #name: string;
-  readonly #refusal: (line: number, why: string) => Error;
+  readonly #details = new OldDetailsReader();
   /** The lines from the first write that may be a request file's. */
-  readonly #held: StoredLine[] = [];
-  readonly #heldNumbers: number[] = [];
+  readonly #held: HeldLine[] = [];
   #isCurrent = false;
 
-  constructor(name: string, refusal: (line: number, why: string) => Error) {
+  constructor(name: string) {
     this.#name = name;
-    this.#refusal = refusal;
   }
 
   /**
@@ -35,26 +26,20 @@ export class HistoryDoor {
    *
    * @throws HarnessError BAD_RECORD if a newer release wrote the history
    */
-  admit(value: unknown, number: number): Parsed<HistoryLine | null> {
-    const isHeader = isFields(value) && value["type"] === "header";
-    const parsed = parseStoredLine(isHeader ? this.#currentHeader(value) : value);
-    if (!parsed.ok) return parsed;
-    const line = parsed.value;
-    if (this.#isCurrent) return withValidDetails(line);
-    if ("details" in line && !areOldDetails(line.details)) return { ok: false, why: BAD_DETAILS };
-    if (this.#held.length === 0 && !mayBeOfRequestFile(line)) return withValidDetails(line);
-    this.#held.push(line);
-    this.#heldNumbers.push(number);
+  admit(value: unknown): Parsed<HistoryLine | null> {
+    if (!isFields(value)) return parseHistoryLine(value);
+    if (value["type"] === "header") return parseHistoryLine(this.#currentHeader(value));
+    if (this.#isCurrent) return parseHistoryLine(value);
+    const { old, current: details } = this.#details.split(value["details"]);
+    const parsed = parseHistoryLine(details === value["details"] ? value : { ...value, details });
+    if (!parsed.ok || (this.#held.length === 0 && !mayBeOfRequestFile(parsed.value))) return parsed;
+    this.#held.push({ line: parsed.value, old });
     return { ok: true, value: null };
   }
 
   /** The lines that were held back, upgraded. They follow all that `admit` has returned. */
-  *release(): Generator<HistoryLine> {
-    for (const [index, line] of withRestatedRequests(this.#held).entries()) {
-      const parsed = withValidDetails(line);
-      if (!parsed.ok) throw this.#refusal(this.#heldNumbers[index] ?? 0, parsed.why);
-      yield parsed.value;
-    }
+  release(): readonly HistoryLine[] {
+    return withRestatedRequests(this.#held);
   }
 
   /** The version is read first, since a newer header may have any other fields. */

@@ -3,48 +3,7 @@
  * of the rules and a count of the id, but no reply. These are its rules, so that its records keep
  * their verdicts. requests.ts restates each finding in today's format.
  */
-import type { ReadAllowances, ReadDescription, ReadNotes } from "../request-details.ts";
-import type { QuotedExchange } from "../story.ts";
-
-export interface OldAnswer {
-  readonly status: number | null;
-  readonly holds: readonly boolean[];
-  /** The write's rows in a listing, or how often any other reply has its id. */
-  readonly count: number;
-  readonly error?: string;
-  readonly found?: readonly string[];
-  readonly isEmpty?: true;
-  readonly hasErrors?: true;
-  readonly isLikeAbsent?: true;
-  readonly isReused?: true;
-  readonly doubt?: string;
-}
-
-type Absent = Partial<Record<"unwritten" | "cut", OldAnswer>>;
-
-export interface OldRead extends Pick<ReadDescription, "name" | "at" | "by"> {
-  readonly expects?: readonly string[];
-  readonly allows?: ReadAllowances;
-  readonly proof?: Absent & {
-    readonly whole: readonly OldAnswer[];
-    readonly watchedMs?: number;
-    readonly isUnsteady?: true;
-    readonly example?: QuotedExchange;
-  };
-  readonly controls?: Absent &
-    Pick<
-      ReadNotes,
-      "exchange" | "gaveUpMs" | "size" | "hasDisplaced" | "onCopy" | "failedBetween"
-    > &
-    Partial<Record<"atRest" | "newWrite" | "afterLogin", OldAnswer>> & {
-      readonly proven?: readonly OldAnswer[];
-      readonly undisturbed?: readonly OldAnswer[];
-      readonly behindMs?: number;
-    };
-  readonly isEarly?: true;
-  /** Release 0.11.0 did not use a read that failed its proof. */
-  readonly isLeftOut?: true;
-}
+import type { OldAnswer, OldRead } from "./request-schema.ts";
 
 export interface OldFinding {
   /** `begun` is absent, but with what the write's earlier requests stored. */
@@ -140,7 +99,11 @@ export function showsRemoval(read: OldRead): boolean {
   );
 }
 
-function resembles(answer: OldAnswer, kind: keyof Absent, { proof, controls }: OldRead): boolean {
+function resembles(
+  answer: OldAnswer,
+  kind: "unwritten" | "cut",
+  { proof, controls }: OldRead,
+): boolean {
   const outline = (it: OldAnswer): string => [it.status, it.count, it.holds, it.found].join();
   return [proof?.[kind], controls?.[kind]].some((it) => it && outline(it) === outline(answer));
 }

@@ -8,14 +8,13 @@ import {
   isEarly,
   isFailure,
   meets,
-  type OldAnswer,
   type OldFinding,
-  type OldRead,
   showingOf,
   showsRemoval,
   showsWrite,
   wholeRangeOf,
 } from "./request-findings.ts";
+import type { OldAnswer, OldRead } from "./request-schema.ts";
 
 const NOT_FOUND: ReadAnswer = { status: 404, holds: [false], values: [] };
 const UNFINISHED: ReadAnswer = { status: 200, holds: [false], values: [] };
@@ -98,21 +97,23 @@ class Restatement {
   }
 }
 
-/** @param findings by the write's id */
+/**
+ * @param all the distinct findings. The result has their answers by their index, in place of an id.
+ * @param writes how many writes the read was asked for
+ */
 export function restatedRead(
   read: OldRead,
-  findings: ReadonlyMap<string, OldFinding>,
+  all: readonly OldFinding[],
+  writes: number,
 ): ReadDescription {
   const { name, at, by, expects = ["2xx"], allows, proof, controls = {} } = read;
   const { newWrite, atRest, proven = [], exchange, onCopy, failedBetween } = controls;
-  const all = [...new Set(findings.values())];
   const restatement = new Restatement(read, all);
   const { whole, cut } = restatement;
   const isNewShown = showsWrite(newWrite, read);
   const isStalled = newWrite !== undefined && showingOf(newWrite, read, true) !== "error";
   const absent = restatement.answerOf({ kind: "absent" }, false);
-  const restated = new Map(all.map((it) => [it, restatement.answerOf(it, isNewShown)]));
-  const answers = [...findings].map(([id, it]) => [id, restated.get(it) ?? absent] as const);
+  const answers = all.map((it, index) => [index, restatement.answerOf(it, isNewShown)] as const);
   const hasCut = showsRemoval(read) || all.some(({ kind }) => kind === "begun");
   const isFailing = all.some(({ kind }) => kind === "error");
   return {
@@ -132,7 +133,7 @@ export function restatedRead(
     answers: Object.fromEntries(answers),
     notes: {
       // Whether the read had found anything at all is decided already.
-      size: { rows: findings.size, entries: Math.max(1, findings.size) },
+      size: { rows: writes, entries: Math.max(1, writes) },
       ...(proof?.example && { example: proof.example }),
       ...(exchange && { exchange }),
       ...(isFailing && onCopy && { onCopy }),

@@ -3,25 +3,21 @@
  * each write, or one `list` for all. Release 0.12.0 added `answers` to their details, and 0.11.0 a
  * count for each read. Before that, only the values and the codes in their errors said anything.
  */
-import type { StoredLine } from "../history-line.ts";
+import type { HistoryLine } from "../history-line.ts";
 import { packReads } from "../packed-reads.ts";
 import type { RecordedReadBack } from "../request-details.ts";
-import { finderOf, type OldAnswer, type OldFinding, type OldRead } from "./request-findings.ts";
+import { finderOf, type OldFinding } from "./request-findings.ts";
 import { restatedRead } from "./request-reads.ts";
-import { OLD_DETAILS } from "./request-schema.ts";
+import type { OldAnswer, OldDetails, OldRead } from "./request-schema.ts";
 
-interface OldDetails {
-  readonly reads?: readonly OldRead[];
-  readonly answers?: Readonly<Record<string, Readonly<Record<string, OldAnswer>>>>;
-  readonly exchanges?: RecordedReadBack["exchanges"];
-  /** By the name of the read. Null: no answer. */
-  readonly shown?: Readonly<Record<string, number | null>>;
-  readonly partlyShown?: readonly string[];
-  readonly failedBetween?: readonly [number, number];
+/** A validated line, and the details of schema 1 that were taken from it. */
+export interface HeldLine<Line = HistoryLine> {
+  readonly line: Line;
+  readonly old: OldDetails;
 }
 
-type Invoke = Extract<StoredLine, { type: "invoke" }>;
-type End = Extract<StoredLine, { type: "ok" | "fail" | "info" }>;
+type Invoke = Extract<HistoryLine, { type: "invoke" }>;
+type End = HeldLine<Extract<HistoryLine, { type: "ok" | "fail" | "info" }>>;
 
 interface OldWrite {
   isAcknowledged: boolean;
@@ -42,11 +38,10 @@ const DESTROYED = "DESTROYED: ";
 const GENERATED_ID = /^1[0-4]\d{8}$/;
 const STORED: OldAnswer = { status: 200, holds: [true], count: 1 };
 
-const detailsOf = (end: End | undefined): OldDetails => (end?.details ?? {}) as OldDetails;
-const errorOf = (end: End | undefined): string => (end && "error" in end ? end.error : "");
+const errorOf = ({ line }: End): string => ("error" in line ? line.error : "");
 
 /** A request file's probe writes its id under that id, or appends it to the list `writes`. */
-export function mayBeOfRequestFile(line: StoredLine): boolean {
+export function mayBeOfRequestFile(line: HistoryLine): boolean {
   if (line.type !== "invoke" || line.role !== "probe" || line.workload !== undefined) return false;
   return line.f === "append"
     ? line.key.endsWith("writes")
@@ -55,16 +50,15 @@ export function mayBeOfRequestFile(line: StoredLine): boolean {
 
 /** A user's own history may have such writes too, but neither these details nor these ids. */
 function isOfRequestFile({ writes, ends }: OldReadBack): boolean {
-  const details = [...ends.values()].map(detailsOf);
-  if (details.some(({ reads, shown }) => (reads ?? shown) !== undefined)) return true;
+  if ([...ends.values()].some(({ old }) => old.notes.reads ?? old.notes.shown)) return true;
   return ends.size > 0 && [...writes.keys()].every((id) => id === "" || GENERATED_ID.test(id));
 }
 
 /** One for each VM. */
-function readBacksIn(lines: readonly StoredLine[]): readonly OldReadBack[] {
+function readBacksIn(lines: readonly HeldLine[]): readonly OldReadBack[] {
   const byVm = new Map<string | undefined, OldReadBack>();
   const invokes = new Map<number, Invoke>();
-  for (const line of lines) {
+  for (const { line, old } of lines) {
     if (line.type === "invoke") {
       if (mayBeOfRequestFile(line) && !byVm.has(line.vm))
         byVm.set(line.vm, { writes: new Map(), ends: new Map(), isListing: line.f === "append" });
@@ -75,12 +69,12 @@ function readBacksIn(lines: readonly StoredLine[]): readonly OldReadBack[] {
     if (invoke === undefined || readBack === undefined) continue;
     if (invoke.role !== "readback") noteWrite(readBack.writes, invoke, line.type);
     else if (line.type === "ok" || line.type === "fail" || line.type === "info")
-      readBack.ends.set(invoke.key, line);
+      readBack.ends.set(invoke.key, { line, old });
   }
   return [...byVm.values()].filter(isOfRequestFile);
 }
 
-function noteWrite(writes: OldReadBack["writes"], invoke: Invoke, type: StoredLine["type"]): void {
+function noteWrite(writes: OldReadBack["writes"], invoke: Invoke, type: HistoryLine["type"]): void {
   const id = typeof invoke.value === "string" ? invoke.value : "";
   const write = writes.get(id) ?? { isAcknowledged: false, isRetried: false, hasArrived: false };
   writes.set(id, write);
@@ -91,22 +85,23 @@ function noteWrite(writes: OldReadBack["writes"], invoke: Invoke, type: StoredLi
 
 function ofAnswers(read: OldRead, { writes, ends }: OldReadBack): Map<string, OldFinding> {
   const answers = new Map<string, OldAnswer>();
-  for (const end of ends.values()) {
-    for (const [id, own] of Object.entries(detailsOf(end).answers ?? {})) {
+  for (const { old } of ends.values()) {
+    for (const [id, own] of old.answers) {
       const answer = own[read.name];
       if (answer !== undefined) answers.set(id, answer);
     }
   }
-  const findingOf = finderOf(read, [...answers.values()]);
-  // Most writes have equal answers. They share one finding, which is then restated once.
-  const known = new Map<string, OldFinding>();
+  const distinct = [...new Set(answers.values())];
+  const findingOf = finderOf(read, distinct);
+  // Writes with one answer and one course share a finding, which is then restated once.
+  const known = new Map(distinct.map((answer): [OldAnswer, OldFinding[]] => [answer, []]));
   const findings = new Map<string, OldFinding>();
   for (const [id, answer] of answers) {
     const { isAcknowledged = false, isRetried = false } = writes.get(id) ?? {};
-    const key = JSON.stringify([answer, isAcknowledged, isRetried]);
-    const finding = known.get(key) ?? findingOf(answer, isAcknowledged, isRetried);
-    known.set(key, finding);
-    findings.set(id, finding);
+    const byCourse = known.get(answer) ?? [];
+    const course = 2 * Number(isAcknowledged) + Number(isRetried);
+    byCourse[course] ??= findingOf(answer, isAcknowledged, isRetried);
+    findings.set(id, byCourse[course]);
   }
   return findings;
 }
@@ -119,15 +114,18 @@ function countsIn(
   const { writes, ends, isListing } = readBack;
   const list = isListing ? [...ends].find(([key]) => key.endsWith("writes"))?.[1] : undefined;
   const listed = new Map<unknown, number>();
-  for (const id of list?.type === "ok" && Array.isArray(list.value) ? list.value : [])
+  for (const id of list?.line.type === "ok" && Array.isArray(list.line.value)
+    ? list.line.value
+    : [])
     listed.set(id, (listed.get(id) ?? 0) + 1);
   const counts = [...writes].flatMap(([id, { hasArrived }]) => {
     const end = list ?? ends.get(id);
     if (end === undefined || (!hasArrived && !listed.has(id))) return [];
-    const { shown } = detailsOf(end);
+    const { line } = end;
+    const { shown } = end.old.notes;
     const own =
-      list === undefined ? Number("value" in end && end.value === id) : (listed.get(id) ?? 0);
-    const count = shown === undefined ? (end.type === "ok" ? own : null) : shown[read.name];
+      list === undefined ? Number("value" in line && line.value === id) : (listed.get(id) ?? 0);
+    const count = shown === undefined ? (line.type === "ok" ? own : null) : shown[read.name];
     return count === undefined ? [] : [[id, [count, end]] as const];
   });
   return new Map(counts);
@@ -150,7 +148,7 @@ function ofCounts(read: OldRead, readBack: OldReadBack): Map<string, OldFinding>
     if (count === null)
       return { kind: errorOf(end).startsWith(UNREADABLE) ? "doubted" : "error", error };
     if (count === 0)
-      return { kind: detailsOf(end).partlyShown?.includes(read.name) ? "part" : "absent" };
+      return { kind: end.old.notes.partlyShown?.includes(read.name) ? "part" : "absent" };
     if (read.by === "listing") return { kind: "whole", copies: count };
     if (!isRetried || read.by === "reply" || most === 0) return { kind: "whole" };
     if (count <= most && count >= 2 * least)
@@ -167,10 +165,10 @@ function withControls(
   findings: readonly OldFinding[],
 ): OldRead {
   const failing = ends.get("failing read");
-  const { failedBetween } = detailsOf(failing);
-  const isDecided = !errorOf(failing).startsWith(UNREADABLE);
-  const onCopy = isDecided ? { entries: 1 } : { error: "it was not tried on a fresh copy" };
-  if (failing?.type === "fail" && findings.some(({ kind }) => kind === "error")) {
+  if (failing?.line.type === "fail" && findings.some(({ kind }) => kind === "error")) {
+    const { failedBetween } = failing.old.notes;
+    const isDecided = !errorOf(failing).startsWith(UNREADABLE);
+    const onCopy = isDecided ? { entries: 1 } : { error: "it was not tried on a fresh copy" };
     const controls = { newWrite: { ...STORED, status: null }, onCopy };
     return { ...read, controls: { ...controls, ...(failedBetween && { failedBetween }) } };
   }
@@ -180,34 +178,40 @@ function withControls(
 }
 
 function restated(readBack: OldReadBack): RecordedReadBack {
-  const details = [...readBack.ends.values()].map(detailsOf);
+  const notes = [...readBack.ends.values()].map(({ old }) => old.notes);
   const only: OldRead = { name: "read", at: "the read", by: readBack.isListing ? "listing" : "id" };
-  const reads = (details.find((it) => it.reads)?.reads ?? [only])
+  const found = (notes.find((it) => it.reads)?.reads ?? [only])
     .filter(({ isLeftOut }) => !isLeftOut)
-    .map((read) => {
-      if (read.proof !== undefined) return restatedRead(read, ofAnswers(read, readBack));
-      const findings = ofCounts(read, readBack);
-      return restatedRead(withControls(read, readBack, [...findings.values()]), findings);
+    .map((stored) => {
+      const findings = (stored.proof === undefined ? ofCounts : ofAnswers)(stored, readBack);
+      const all = [...new Set(findings.values())];
+      const read = stored.proof === undefined ? withControls(stored, readBack, all) : stored;
+      return { findings, all, read: restatedRead(read, all, findings.size) };
     });
-  const exchanges = details.find((it) => it.exchanges)?.exchanges ?? {};
-  return { ...packReads(reads), refusals: [], retriedToEnd: [], readAt: null, exchanges };
+  // Only the distinct findings are packed, and each write then gets the answer of its own.
+  const packed = packReads(found.map(({ read }) => read));
+  const reads = packed.reads.map((read, place) => {
+    const { findings = [], all = [] } = found[place] ?? {};
+    const indexes = new Map(all.map((finding, index) => [finding, read.answers[index]]));
+    const answers = Array.from(
+      findings,
+      ([id, finding]) => [id, indexes.get(finding) ?? 0] as const,
+    );
+    return { ...read, answers: Object.fromEntries(answers) };
+  });
+  const exchanges = notes.find((it) => it.exchanges)?.exchanges ?? {};
+  return { ...packed, reads, refusals: [], retriedToEnd: [], readAt: null, exchanges };
 }
 
 /** Keeps every line. The first of each read-back gets all of it. */
-export function withRestatedRequests(lines: readonly StoredLine[]): readonly StoredLine[] {
-  const added = new Map<StoredLine, object>();
-  for (const readBack of readBacksIn(lines)) {
-    const ends = [...readBack.ends.values()];
-    if (ends.some(({ details }) => Object.hasOwn(details ?? {}, "readBack"))) continue;
-    for (const [index, end] of ends.entries())
-      added.set(end, index === 0 ? { readBack: restated(readBack) } : {});
+export function withRestatedRequests(held: readonly HeldLine[]): readonly HistoryLine[] {
+  const lines = held.map(({ line }) => line);
+  for (const readBack of readBacksIn(held)) {
+    const ends = [...readBack.ends.values()].map(({ line }) => line);
+    const [first] = ends;
+    if (first === undefined || ends.some(({ details }) => details?.readBack)) continue;
+    const details = { ...first.details, readBack: restated(readBack) };
+    lines[lines.indexOf(first)] = { ...first, details };
   }
-  return lines.map((line) => {
-    const more = added.get(line);
-    if (more === undefined || !("op" in line)) return line;
-    const { details: old, ...rest } = line;
-    const kept = Object.entries(old ?? {}).filter(([name]) => !OLD_DETAILS.includes(name));
-    const details = { ...Object.fromEntries(kept), ...more };
-    return Object.keys(details).length === 0 ? rest : { ...rest, details };
-  });
+  return lines;
 }

@@ -8,8 +8,7 @@ import { checkDurability } from "../../../../harness/check/durability/durability
 import { interruptedWrites } from "../../../../harness/check/durability/interrupted.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
-import type { HistoryLine } from "../../../../harness/record/types.ts";
-import { withRestatedRequests } from "../../../../harness/record/upgrade/requests.ts";
+import { HistoryDoor } from "../../../../harness/record/upgrade/history.ts";
 import { sized } from "../../../support/size.ts";
 import { generate, type Run, type Stored } from "./request-histories.ts";
 
@@ -51,7 +50,13 @@ function naive(run: Run) {
 }
 
 function checked({ lines, events }: Run): ReturnType<typeof naive> {
-  const operations = operationsOf(withRestatedRequests(lines) as HistoryLine[]);
+  const door = new HistoryDoor("history");
+  const admitted = lines.flatMap((line) => {
+    const parsed = door.admit(line);
+    if (!parsed.ok) throw new Error(parsed.why);
+    return parsed.value ?? [];
+  });
+  const operations = operationsOf([...admitted, ...door.release()]);
   const checks = checkRequestFile(operations, events);
   const failures = (name: string): number => {
     const { verdict, why = "" } = checks.find((check) => check.name === name) ?? {};
