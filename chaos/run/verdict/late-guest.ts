@@ -1,6 +1,5 @@
 /** Explains a missed recovery by what a native guest was doing when the wait ended. */
 import { isUp, MemberStates } from "../../../harness/check/native/member-states.ts";
-import { guestHostOf } from "../../../harness/check/shared/events.ts";
 import { counted } from "../../../harness/check/shared/wording.ts";
 import { type GuestState, guestStateAt } from "../../../harness/check/timeline/guest-time.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
@@ -25,7 +24,7 @@ export function lateGuestNote(evidence: Evidence): string | undefined {
       ? `kept running on host ${host}`
       : `was back on host ${host} for the last ${span}`;
   const doing = phase === "starting" ? `was still starting on host ${host} after ${span}` : serving;
-  const finding = escapeControls(`${name} ${doing}${quoteOf(state, events, watchedTo)}`);
+  const finding = escapeControls(`${name} ${doing}${quoteOf(state, events)}`);
   const advice = `To wait longer than ${(plan.deadlineMs + setup.startMs) / 1_000} s, raise --deadline`;
   return `${finding}. ${advice}`;
 }
@@ -37,18 +36,9 @@ function loopingIn(events: Evidence["events"], host: string, to: Micros): readon
   return members.flatMap((member) => (member.exits > 1 && !isUp(member, to) ? member.name : []));
 }
 
-function quoteOf(
-  { host, phase, since }: GuestState,
-  events: Evidence["events"],
-  to: Micros,
-): string {
+function quoteOf({ host, phase }: GuestState, events: Evidence["events"]): string {
   const log = eventsNamed(events, "guest-log").findLast((event) => event.host === host);
   if (phase === "serving" && log?.error !== undefined)
     return `, and logged ${counted(log.count ?? 1, "time")}: ${log.error}`;
-  // It stands in for a missing digest of the log.
-  const progress = eventsNamed(events, "guest-progress").findLast(
-    ({ source, at }) => guestHostOf(source) === host && at >= since && at <= to,
-  );
-  const last = log?.last ?? progress?.line ?? "";
-  return last === "" ? "" : `, and last logged: ${last}`;
+  return log?.last ? `, and last logged: ${log.last}` : "";
 }

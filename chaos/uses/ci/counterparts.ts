@@ -1,8 +1,8 @@
 /** Finds each run's counterpart in a baseline, and says whether the two may be compared. */
 import { isDeepStrictEqual } from "node:util";
 import { usesServices } from "../../../harness/record/beds.ts";
-import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
+import { areOfOtherSystems } from "../../../harness/record/upgrade/verdict.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import {
@@ -99,14 +99,11 @@ const SUBJECT = ["system", "guest", "accelerator"];
 /** Whether both runs tested the same thing, on the same bed. */
 export function isSameSubject(old: RunEntry, now: RunEntry): boolean {
   const subjectOf = ({ verdict }: RunEntry): SeriesId => {
-    const { scenario, bed, system, conditions } = verdict;
-    // Without conditions, the system's name tells. A stack is named after its folder, though.
-    const hasConditions = old.verdict.conditions && now.verdict.conditions;
-    const isNamed = !hasConditions && !usesServices(bed) && protectionLevelOf(verdict) === null;
-    const setting = isNamed ? `bed ${bed}, ${system?.name}` : `bed ${bed}`;
+    const { scenario, bed, conditions } = verdict;
     const own = Object.entries(conditions ?? {}).filter(([name]) => SUBJECT.includes(name));
-    return { scenario, setting, conditions: conditions && Object.fromEntries(own) };
+    return { scenario, setting: `bed ${bed}`, conditions: conditions && Object.fromEntries(own) };
   };
+  if (areOfOtherSystems(old.verdict, now.verdict)) return false;
   return differencesBetween(subjectOf(old), subjectOf(now)).length === 0;
 }
 

@@ -10,6 +10,8 @@ import { numberOf } from "./fields.ts";
 
 /** How releases without the event `guest-exited` worded the trap of a program that exited. */
 const OWN_EXIT = /^\S+ (ended|did not start) \(exit status/;
+const FAULT_PHASE_ENDS = ["converged", "not-converged", "not-redundant"];
+const GUEST_PHASES = ["guest-progress", "guest-mounted", "guest-booted", "guest-power"];
 
 export class EventsDoor {
   readonly #name: string;
@@ -49,7 +51,10 @@ export class EventsDoor {
 export function eventsFromSchema1(events: readonly RunEvent[]): readonly RunEvent[] {
   const reported = new Set(eventsNamed(events, "guest-exited").map(({ why }) => why));
   const loads = eventsNamed(events, "guest-load");
+  const lastWords = lastProgressIn(events);
   return events.map((event): RunEvent => {
+    if (event.what === "guest-progress" && lastWords.has(event))
+      return { ...event, what: "guest-log", host: hostOf(event), last: event.line ?? "" };
     if (event.what === "vm") {
       const isOwnExit = event.state === "trapped" && OWN_EXIT.test(String(event.why));
       return isOwnExit && !reported.has(event.why) ? { ...event, isOwnExit } : event;
@@ -64,6 +69,22 @@ export function eventsFromSchema1(events: readonly RunEvent[]): readonly RunEven
     const text = warningFor(event, events);
     return text === null ? event : { ...event, what: "guest-warning", text: escapeControls(text) };
   });
+}
+
+const hostOf = ({ source }: RunEvent): string => source.slice(source.indexOf(" ") + 1);
+
+/**
+ * Releases without `guest-log` have a guest's last line only in its reports of progress. This is the
+ * last one of each host in the fault phase, unless the guest has begun another phase since.
+ */
+function lastProgressIn(events: readonly RunEvent[]): ReadonlySet<RunEvent> {
+  if (eventsNamed(events, "guest-log").length > 0) return new Set();
+  const to = events.find(({ what }) => FAULT_PHASE_ENDS.includes(what))?.at ?? 0;
+  const ofGuests = events.filter(
+    ({ at, what, state }) =>
+      at <= to && (GUEST_PHASES.includes(what) || (what === "vm" && state === "announced")),
+  );
+  return new Set(new Map(ofGuests.map((event) => [event.source, event])).values());
 }
 
 /** Two kinds of events are no longer written, and only ever led to a warning. */

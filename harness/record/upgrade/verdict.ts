@@ -2,9 +2,13 @@
  * The door of a verdict, in a run folder or in a summary. Every release up to 0.12.0 wrote schema
  * 1, each with more fields than the last. A damaged field passes unchanged, for its reader to refuse.
  */
+
+import { usesServices } from "../beds.ts";
 import type { CheckCode } from "../check-codes.ts";
+import { protectionLevelOf } from "../level.ts";
 import { type Fields, isFields } from "../parse.ts";
 import { knownSchema, VERDICT_SCHEMA } from "../schemas.ts";
+import type { VerdictDocument } from "../types.ts";
 import { eachOf, fieldsIn, numberOf } from "./fields.ts";
 
 /** How releases that stored no codes worded these results. A group holds the `rule`. */
@@ -55,6 +59,17 @@ function withDiscardedSide(lost: unknown, split: unknown): unknown {
   const acknowledged = numberOf(lost["acknowledged"]) + givenUp;
   const oldestMs = Math.max(numberOf(lost["oldestMs"]), numberOf(split["durationMs"]));
   return { acknowledged, oldestMs, givenUp };
+}
+
+/**
+ * Releases that stored no conditions have only a system's name, from which no upgrade can tell its
+ * `--system`. The names then decide, except for a stack, which is named after its folder.
+ */
+export function areOfOtherSystems(one: VerdictDocument, other: VerdictDocument): boolean {
+  if (one.conditions !== null && other.conditions !== null) return false;
+  const nameOf = (run: VerdictDocument): string | undefined =>
+    usesServices(run.bed) || protectionLevelOf(run) !== null ? undefined : run.system?.name;
+  return nameOf(one) !== nameOf(other);
 }
 
 /**

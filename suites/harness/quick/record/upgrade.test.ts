@@ -90,7 +90,9 @@ await t.test("a request file's read-back is restated, or refused if it is damage
       ]),
     ]);
   t.match(readHistory(fileOf(t, historyOf({}))).lines[4], { details: { readBack: Object } });
-  for (const details of [{ reads: "x" }, { reads: [null] }, { shown: { read: "1" } }]) {
+  const ofAnswers = [{ answers: [] }, { answers: { [id]: { read: { status: 200 } } } }];
+  const ofNotes = [{ reads: "x" }, { reads: [null] }, { shown: { read: "1" } }];
+  for (const details of [...ofAnswers, ...ofNotes, { heldUs: "1" }, null]) {
     const refusal = { code: "BAD_RECORD", message: /file:5: "details" must be/ };
     t.throws(() => readHistory(fileOf(t, historyOf({ details }))), refusal);
   }
@@ -125,6 +127,20 @@ await t.test("events that are no longer written keep their warnings", async (t) 
   const path = fileOf(t, ndjson([...stored, event(3, "guest-data", { outside: ["/x", "/y"] })]));
   const total = { what: "guest-warning", text: /1,200 files .* v of db, such as a\\u001b\./ };
   t.match(readEvents(path).lines, [total, total, { text: /data to \/x, \/y, which/ }]);
+});
+
+await t.test("a guest's last progress stands in for the log that a release lacked", async (t) => {
+  const progress = (at: number, line: string) => event(at, "guest-progress", { line });
+  const end = event(5, "not-converged", { source: "harness" });
+  const logsIn = (...stored: object[]) =>
+    readEvents(fileOf(t, ndjson(stored))).lines.flatMap((it) =>
+      it.what === "guest-log" ? `${it.host}: ${it.last}` : [],
+    );
+  const stored = [progress(1, "first"), progress(2, "replaying"), end, progress(6, "late")];
+  t.same(logsIn(...stored), ["a: replaying"]);
+  t.same(logsIn(progress(1, "earlier boot"), event(2, "guest-mounted"), end), []);
+  t.same(logsIn(...stored, event(7, "guest-log", { host: "a", last: "own" })), ["a: own"]);
+  t.same(logsIn({ schema: 2, ...progress(1, "current") }, end), []);
 });
 
 await t.test("a verdict gets codes, its discarded writes, and null for the rest", async (t) => {
