@@ -16,6 +16,12 @@ export class NewerFileError extends HarnessError {
   }
 }
 
+/** For a command that leaves unreadable files out. Undefined unless the file is a newer one. */
+export function upgradeHintOf(error: unknown): string | undefined {
+  if (error instanceof NewerFileError) return error.hint;
+  return error instanceof Error ? upgradeHintOf(error.cause) : undefined;
+}
+
 /**
  * @param place the file, and the line if it has lines
  * @returns the version that a file states

@@ -3,8 +3,8 @@ export class UsageError extends Error {
   override readonly name = "UsageError";
   readonly hint: string;
 
-  constructor(message: string, hint: string) {
-    super(message);
+  constructor(message: string, hint: string, cause?: unknown) {
+    super(message, cause === undefined ? {} : { cause });
     this.hint = hint;
   }
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import { upgradeHintOf } from "../../harness/record/schemas.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { ReportedRun } from "./details.ts";
@@ -28,9 +29,12 @@ export function isRunFolder(path: string): boolean {
 export function readRuns(folders: readonly string[]): {
   runs: ReportedRun[];
   unreadable: string[];
+  /** The remedy, if a newer release wrote one of those. */
+  upgradeHint: string | undefined;
 } {
   const runs: ReportedRun[] = [];
   const unreadable: string[] = [];
+  let upgradeHint: string | undefined;
   for (const record of new Set(folders)) {
     const path = join(record, RUN_FILES.verdict);
     try {
@@ -39,7 +43,8 @@ export function readRuns(folders: readonly string[]): {
     } catch (error: unknown) {
       if (!(error instanceof HarnessError)) throw error;
       unreadable.push(error.message);
+      upgradeHint ??= upgradeHintOf(error);
     }
   }
-  return { runs, unreadable };
+  return { runs, unreadable, upgradeHint };
 }

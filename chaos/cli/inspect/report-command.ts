@@ -29,10 +29,12 @@ import { type Shell, STATUS } from "../shared/shell.ts";
 import { OUT_FOLDER } from "../shared/values.ts";
 
 const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";
+const TRACE_HINT = "faultline trace <folder> prints the events of an unfinished run.";
 
 interface Report {
   readonly page: string;
   readonly leftOut: readonly string[];
+  readonly upgradeHint?: string | undefined;
 }
 
 /**
@@ -48,9 +50,10 @@ export async function reportCommand(
   if (!/\.html?$/i.test(output)) {
     throw new UsageError(`--output must end in .html, got ${output}`, "Try --output report.html.");
   }
-  const { page, leftOut } =
+  const { page, leftOut, upgradeHint } =
     folders.length === 0 ? await reportOfLatest(shell) : reportOfResults(folders, shell);
   for (const why of leftOut) shell.err(`left out: ${plainText(why)}\n`);
+  if (upgradeHint !== undefined) shell.err(`${upgradeHint}\n`);
   writeReport(page, output, shell);
   return leftOut.length === 0 ? STATUS.done : STATUS.crashed;
 }
@@ -62,7 +65,8 @@ async function reportOfLatest(shell: Shell): Promise<Report> {
   const stored = readRuns(batch.runs.map(({ record }) => record).filter(existsSync));
   const byRecord = new Map(stored.runs.map((run) => [run.record, run]));
   const runs = batch.runs.map((entry) => ({ ...entry, ...byRecord.get(entry.record) }));
-  return { page: await renderHtml({ ...batch, runs }), leftOut: stored.unreadable };
+  const { unreadable: leftOut, upgradeHint } = stored;
+  return { page: await renderHtml({ ...batch, runs }), leftOut, upgradeHint };
 }
 
 function reportOfResults(folders: readonly string[], shell: Shell): Report {
@@ -71,7 +75,9 @@ function reportOfResults(folders: readonly string[], shell: Shell): Report {
     return { page: renderLiveReport(only), leftOut: [] };
   const found = folders.map((given) => resultsIn(given, shell));
   const summaries = found.flatMap((each) => each.commands);
-  const { runs, unreadable } = readRuns(found.flatMap(({ records }) => records));
+  const stored = readRuns(found.flatMap(({ records }) => records));
+  const { runs, unreadable } = stored;
+  const upgradeHint = [stored, ...found].find((each) => each.upgradeHint)?.upgradeHint;
   const damaged = new Map(found.flatMap((each) => [...each.damaged]));
   const leftOut = [...unreadable, ...damaged.values()];
   const trends = trendsOf(
@@ -83,15 +89,11 @@ function reportOfResults(folders: readonly string[], shell: Shell): Report {
   // Scripts read the path from stdout.
   shell.err(renderChanges(trends, shell.errScreen));
   if (runs.length === 0 && summaries.flatMap(failuresWithoutRun).length === 0) {
-    if (trends.length > 0) return { page: renderHistory(trends, leftOut), leftOut };
-    throw new HarnessError("BAD_RECORD", leftOut.join("\n"), {
-      hint:
-        unreadable.length > 0
-          ? "faultline trace <folder> prints the events of an unfinished run."
-          : PATH_HINT,
-    });
+    if (trends.length > 0) return { page: renderHistory(trends, leftOut), leftOut, upgradeHint };
+    const hint = upgradeHint ?? (unreadable.length > 0 ? TRACE_HINT : PATH_HINT);
+    throw new HarnessError("BAD_RECORD", leftOut.join("\n"), { hint });
   }
-  return { page: pageOfRuns(runs, summaries, trends, leftOut), leftOut };
+  return { page: pageOfRuns(runs, summaries, trends, leftOut), leftOut, upgradeHint };
 }
 
 function pageOfRuns(

@@ -1,6 +1,7 @@
 /** Joins the summaries of shards, and names each shard that is missing, repeated or damaged. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { upgradeHintOf } from "../../../harness/record/schemas.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Change, Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
@@ -15,6 +16,12 @@ interface Part extends Results {
   readonly shard: NonNullable<Results["shard"]>;
 }
 
+interface Unusable {
+  readonly why: string;
+  /** Set if a newer release wrote the file. */
+  readonly upgradeHint?: string | undefined;
+}
+
 /**
  * Merges every usable shard, so that one lost job does not hide the failures of the others.
  *
@@ -24,15 +31,19 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
   const read = paths
     .flatMap((path) => shardFiles(resolve(cwd, path)))
     .map((file) => readPart(file, cwd));
-  const unreadable = read.filter((part) => typeof part === "string");
-  const { parts, problems } = oneOfEach(read.filter((part) => typeof part !== "string"));
+  const unusable = read.filter((part) => "why" in part);
+  const { parts, problems } = oneOfEach(read.filter((part) => "file" in part));
   const [first] = parts;
   if (first === undefined) {
     throw new UsageError(
-      ["found no shard to merge", ...unreadable].join("\n  "),
-      "Name the --out folders of runs with --shard, or their summary-I-of-N.json files.",
+      ["found no shard to merge", ...unusable.map(({ why }) => why)].join("\n  "),
+      unusable.find(({ upgradeHint }) => upgradeHint)?.upgradeHint ??
+        "Name the --out folders of runs with --shard, or their summary-I-of-N.json files.",
     );
   }
+  const explained = unusable.map(({ why, upgradeHint }) =>
+    upgradeHint === undefined ? why : `${why}. ${upgradeHint}`,
+  );
   const states = parts.flatMap((part) => part.campaign?.parts ?? []);
   const campaign = first.campaign === null ? null : { ...first.campaign, parts: states };
   const inherited = parts.flatMap((part) => part.problems.map((why) => `${part.file}: ${why}`));
@@ -56,7 +67,7 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
     // Each shard lists the scenarios that cannot run, but only its own cells: the pairs of fault
     // and service in a compose file's table.
     skipped: [...new Map(skipped.map((note) => [note.scenario, note])).values()],
-    problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],
+    problems: [...explained, ...problems, ...inherited, ...coverageProblems(campaign)],
     baseline: joinComparisons(comparisons, runs),
     shard: null,
   };
@@ -71,17 +82,17 @@ function shardFiles(path: string): readonly string[] {
     .flatMap(({ name }) => shardFiles(join(path, name)));
 }
 
-/** @returns the shard, or the reason why it cannot be used */
-function readPart(path: string, cwd: string): Part | string {
+function readPart(path: string, cwd: string): Part | Unusable {
   const file = shortPath(path, cwd);
   try {
     const { summary, isIntact } = readSummary(path);
-    if (!isIntact) return `${file} is damaged: its checksum does not match`;
-    if (summary.shard === null) return `${file} is not from a run with --shard`;
+    if (!isIntact) return { why: `${file} is damaged: its checksum does not match` };
+    if (summary.shard === null) return { why: `${file} is not from a run with --shard` };
     const runs = summary.runs.map((run) => relocated(run, dirname(path)));
     return { ...summary, shard: summary.shard, runs, file };
   } catch (error: unknown) {
-    if (error instanceof UsageError) return error.message;
+    if (error instanceof UsageError)
+      return { why: error.message, upgradeHint: upgradeHintOf(error) };
     throw error;
   }
 }

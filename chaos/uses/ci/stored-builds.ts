@@ -5,6 +5,7 @@ import * as v from "valibot";
 import { isFields } from "../../../harness/record/parse.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES, startedAtOf } from "../../../harness/record/run-folder.ts";
+import { upgradeHintOf } from "../../../harness/record/schemas.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { type Build, pointOf } from "../../../reports/history/builds.ts";
@@ -18,6 +19,8 @@ export interface Summaries {
   readonly builds: readonly StoredBuild[];
   /** By file, a sentence that names it. */
   readonly damaged: ReadonlyMap<string, string>;
+  /** The remedy, if a newer release wrote one of those. */
+  readonly upgradeHint: string | undefined;
 }
 
 const JSON_FILE = /\.json$/i;
@@ -43,6 +46,7 @@ export function readSummaries(path: string): Summaries {
   const damaged = new Map<string, string>();
   const unreadable = new Map<string, string>();
   const folders = new Set<string>();
+  let upgradeHint: string | undefined;
   for (const file of findJsonFiles(path)) {
     const isMeant = /^(summary|history)\b/.test(basename(file));
     try {
@@ -57,10 +61,11 @@ export function readSummaries(path: string): Summaries {
     } catch (error: unknown) {
       if (!(error instanceof UsageError || error instanceof HarnessError)) throw error;
       (isMeant || file === path ? damaged : unreadable).set(file, error.message);
+      upgradeHint ??= upgradeHintOf(error);
     }
   }
   for (const [file, why] of unreadable) if (folders.has(dirname(file))) damaged.set(file, why);
-  return { builds, damaged };
+  return { builds, damaged, upgradeHint };
 }
 
 /** A whole summary is a build. Shards and other runs form one for each commit and day. */

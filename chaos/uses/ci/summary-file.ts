@@ -79,7 +79,8 @@ function upgraded(stored: Fields, path: string): Fields {
   try {
     return currentSummary(stored, path);
   } catch (error: unknown) {
-    if (error instanceof HarnessError) throw new UsageError(plainText(error.message), error.hint);
+    if (error instanceof HarnessError)
+      throw new UsageError(plainText(error.message), error.hint, error);
     throw error;
   }
 }
