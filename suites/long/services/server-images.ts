@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 
 /** Holds one conda environment for each server. */
-const PACKAGES = process.env["FAULTLINE_SERVER_PACKAGES"];
+export const PACKAGES = process.env["FAULTLINE_SERVER_PACKAGES"];
 
 export const skipWithoutPackages =
   PACKAGES === undefined && "needs FAULTLINE_SERVER_PACKAGES, which .ci/run fills";

@@ -1,0 +1,148 @@
+/**
+ * The shell script with which `COUNT` asks a database server for the rows of its tables. It logs in
+ * as the official images configure it, and needs nothing but `sh` and the server's client. For each
+ * table it prints one line of JSON: `[database, schema, table, rows]`. The schema is null if the
+ * server has none.
+ */
+
+/** The script's exit status if the service has none of the clients. */
+export const NO_CLIENT = 97;
+
+/** An entry point resolves `NAME_FILE` only for the server, so `setting` does it again. */
+const SETTINGS = String.raw`
+setting() {
+  for name; do
+    eval "value=\$$name file=\$$name""_FILE"
+    if [ -n "$value" ]; then printf %s "$value"; return; fi
+    if [ -n "$file" ]; then
+      while IFS= read -r line || [ -n "$line" ]; do printf '%s\n' "$line"; done <"$file"
+      return
+    fi
+  done
+}
+has() { command -v "$1" >/dev/null; }
+`;
+
+/** A table that inherits, as a partition does, is counted with its parent. */
+const POSTGRES = String.raw`
+count_postgres() {
+  PGUSER=$(setting POSTGRES_USER) && password=$(setting POSTGRES_PASSWORD) || exit
+  [ -n "$PGUSER" ] || PGUSER=postgres
+  [ -z "$password" ] || export PGPASSWORD="$password"
+  if [ -r "$PGDATA/postmaster.pid" ]; then
+    { read -r _; read -r _; read -r _; read -r port; read -r folder; } <"$PGDATA/postmaster.pid"
+    export PGPORT="$port" PGHOST="$folder"
+    [ -n "$folder" ] || PGHOST=localhost
+  fi
+  export PGUSER PGCLIENTENCODING=UTF8
+  export PGOPTIONS="-c statement_timeout=$FAULTLINE_TIMEOUT_MS -c row_security=off"
+  set -- psql -XqAtw -v ON_ERROR_STOP=1 -d postgres
+  databases=$("$@" -c 'SELECT oid FROM pg_database WHERE datallowconn AND NOT datistemplate') || exit
+  for database in $databases; do
+    printf '%s\n' "\\set database $database" "$FAULTLINE_POSTGRES"
+  done | "$@"
+}
+`;
+
+const POSTGRES_SQL = String.raw`
+SELECT 'dbname=''' || regexp_replace(datname, $$(['\\])$$, $$\\\1$$, 'g') || '''' AS target
+FROM pg_database WHERE oid = :database \gset
+\connect -reuse-previous=on :target
+BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+SELECT format('SELECT json_build_array(current_database(), %1$L, %2$L, count(*)) FROM %1$I.%2$I',
+  nspname, relname)
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
+  AND nspname NOT IN ('pg_catalog', 'information_schema')
+  AND c.oid NOT IN (SELECT inhrelid FROM pg_inherits) \gexec
+COMMIT;
+`;
+
+/** If root's password is random or only a hash, the application's user counts its own database. */
+const MYSQL = String.raw`
+count_mysql() {
+  user=root
+  MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD) || exit
+  unknown=$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH)
+  if [ -n "$unknown" ]; then
+    user=$(setting MARIADB_USER MYSQL_USER) || exit
+    MYSQL_PWD=$(setting MARIADB_PASSWORD MYSQL_PASSWORD) || exit
+    [ -n "$user" ] || { echo "its environment has neither root's password nor a user" >&2; exit 1; }
+  fi
+  export MYSQL_PWD
+  set -- "$1" --protocol=socket -hlocalhost --user="$user" --default-character-set=utf8mb4 -BNr
+  statements=$("$@" -e "$FAULTLINE_MYSQL") || exit
+  printf '%s\n' 'SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ;' \
+    'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY;' "$statements" | "$@"
+}
+`;
+
+/** Prints the statements that count. They are in hex, so the client reads no name as its command. */
+const MYSQL_SQL = `
+SELECT CONCAT('SET @count = CONVERT(0x', HEX(CONCAT(
+    'SELECT JSON_ARRAY(CONVERT(0x', HEX(table_schema), ' USING utf8mb4), NULL, CONVERT(0x',
+    HEX(table_name), ' USING utf8mb4), COUNT(*)) FROM \`', REPLACE(table_schema, '\`', '\`\`'),
+    '\`.\`', REPLACE(table_name, '\`', '\`\`'), '\`')),
+  ' USING utf8mb4); PREPARE counting FROM @count; EXECUTE counting;')
+FROM information_schema.tables
+WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
+  AND CAST(table_schema AS BINARY) NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+`;
+
+const MONGODB = `
+count_mongodb() {
+  FAULTLINE_USER=$(setting MONGO_INITDB_ROOT_USERNAME) || exit
+  FAULTLINE_PASSWORD=$(setting MONGO_INITDB_ROOT_PASSWORD) || exit
+  export FAULTLINE_USER FAULTLINE_PASSWORD
+  "$1" --quiet --norc --eval "$FAULTLINE_MONGODB"
+}
+`;
+
+/** Only a replica set has snapshots, from MongoDB 5.0 (wire version 13), and not of every collection. */
+const MONGODB_JS = `
+function setting(name) { return typeof process === "undefined" ? _getEnv(name) : process.env[name]; }
+function run(name, command) {
+  const reply = db.getSiblingDB(name).runCommand(command);
+  if (!reply.ok) throw new Error(reply.errmsg);
+  return reply;
+}
+if (setting("FAULTLINE_USER"))
+  db.getSiblingDB("admin").auth(setting("FAULTLINE_USER"), setting("FAULTLINE_PASSWORD"));
+db.getMongo().setReadPref("primaryPreferred");
+const collections = [];
+for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databases) {
+  if (name === "local" || name === "config") continue;
+  for (const info of db.getSiblingDB(name).getCollectionInfos())
+    if (info.type !== "view" && !info.name.startsWith("system.")) collections.push([name, info]);
+}
+const server = run("admin", { isMaster: 1 });
+const time = server.maxWireVersion >= 13 && server.lastWrite && server.lastWrite.opTime.ts;
+for (const [name, info] of collections) {
+  const maxTimeMS = Number(setting("FAULTLINE_TIMEOUT_MS"));
+  const command = { aggregate: info.name, pipeline: [{ $count: "rows" }], cursor: {}, maxTimeMS };
+  if (time && info.type === "collection" && !info.options.capped)
+    command.readConcern = { level: "snapshot", atClusterTime: time };
+  const [found] = run(name, command).cursor.firstBatch;
+  print(JSON.stringify([name, null, info.name, found ? Number(found.rows) : 0]));
+}
+`;
+
+export const STORE_SCRIPT = `${SETTINGS}${POSTGRES}${MYSQL}${MONGODB}
+if has psql; then count_postgres
+elif has mariadb; then count_mysql mariadb
+elif has mysql; then count_mysql mysql
+elif has mongosh; then count_mongodb mongosh
+elif has mongo; then count_mongodb mongo
+else exit ${NO_CLIENT}
+fi
+`;
+
+/** What the script needs in its environment. */
+export function storeVariables(timeoutMs: number): Readonly<Record<string, string>> {
+  return {
+    FAULTLINE_POSTGRES: POSTGRES_SQL,
+    FAULTLINE_MYSQL: MYSQL_SQL,
+    FAULTLINE_MONGODB: MONGODB_JS,
+    FAULTLINE_TIMEOUT_MS: `${Math.ceil(timeoutMs)}`,
+  };
+}
