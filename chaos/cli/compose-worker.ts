@@ -18,13 +18,16 @@ import { factsOfMachine } from "../../harness/record/origin.ts";
 import type { Address } from "../../harness/rig/connection.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { addSecretPattern, onSecret } from "../../harness/support/secrets.ts";
+import { serveRelay } from "../../harness/workload/clients/service-relay.ts";
 import { loadWorkload } from "../../harness/workload/registry.ts";
 import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/syntax/inputs.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { bedStarter } from "../run/beds.ts";
 import { withApplicationErrors } from "../run/compose/application-logs.ts";
+import { entranceOf } from "../run/compose/kept-project.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
-import { runScenario } from "../run/run.ts";
+import { workerServices } from "../run/compose/services.ts";
+import { type KeptProject, type LeftBehind, runScenario } from "../run/run.ts";
 import { openCluster } from "../run/suite/cluster.ts";
 import type { ClusterDriver, Injected } from "../run/suite/contract.ts";
 import {
@@ -90,6 +93,12 @@ async function startApplication(rig: Rig): Promise<void> {
   if (service !== undefined) rig.report("write-receiver", { service });
 }
 
+/** Lets the clients run commands in the services of a compose file. */
+function offerServices(): void {
+  if (service === undefined) return;
+  serveRelay((nativeHost) => workerServices(caller, running, nativeHost));
+}
+
 function accepts({ address: host, port }: Address): Promise<boolean> {
   const socket = connect({ host, port, family: 4, signal: AbortSignal.timeout(CONNECT_WITHIN_MS) });
   return once(socket, "connect")
@@ -98,13 +107,23 @@ function accepts({ address: host, port }: Address): Promise<boolean> {
 }
 
 const calls: WorkerCalls<PointJob, PointResult> = {
-  async run(plan, { commit, replay, maySendNatively }) {
+  async run(plan, { commit, replay, maySendNatively, isKept }) {
+    offerServices();
     const setup = { isNative: false };
     const onSend = (): void => {
       setup.isNative = true;
     };
     const loadOfGuest = maySendNatively ? { ...plan.workload.spec, onSend } : undefined;
     const startBed = bedStarter("compose", { env, startApplication, loadOfGuest });
+    const isSetupInDoubt = (): boolean =>
+      setup.isNative &&
+      !running?.events().some(({ what }) => what === "no-baseline" || what === "fault");
+    const keep = async (rig: Rig | KeptProject, { verdict }: LeftBehind): Promise<void> => {
+      // The caller may have to start such a run again.
+      if ("guide" in rig || isSetupInDoubt()) return;
+      await rig.release();
+      await caller.keep({ verdict, entrance: entranceOf(rig) });
+    };
     const outcome = await runScenario(plan, {
       startBed: async (spec, run) =>
         withApplicationErrors(await startBed(spec, run), () => caller.readErrors()),
@@ -115,17 +134,16 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       replayOf: () => replay,
       onProgress,
       signal,
+      ...(isKept && { keep }),
     });
-    const hasBegun = running
-      ?.events()
-      .some(({ what }) => what === "no-baseline" || what === "fault");
-    return { ...outcome, isSetupInDoubt: setup.isNative && hasBegun !== true };
+    return { ...outcome, isSetupInDoubt: isSetupInDoubt() };
   },
   measure(job) {
     const context = { env, signal, onProgress, startApplication };
     return runPoint(job, RUN_FOLDER, context, (result) => void caller.answer(result));
   },
   async open(options) {
+    offerServices();
     const open = await openCluster({ ...options, out: STATE, onProgress }, env, startApplication);
     cluster = open;
     void (async () => {

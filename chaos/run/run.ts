@@ -54,7 +54,7 @@ export interface RunOptions {
   /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
   /** Hands the cluster to the user if the run did not pass. The teardown waits for it. */
-  readonly keep?: (rig: Rig, left: LeftBehind) => Promise<void>;
+  readonly keep?: (cluster: Rig | KeptProject, left: LeftBehind) => Promise<void>;
   /** False writes no files, for simulated runs, which can be repeated. Default true. */
   readonly isRecorded?: boolean;
   /** Makes a random plan on a server part of a search, which checks it after each round. */
@@ -68,6 +68,12 @@ export interface RunOptions {
    * process seconds after its signal, so the reports must not wait for Docker.
    */
   readonly deferRemoval?: ((removal: Promise<unknown>) => void) | undefined;
+}
+
+/** A cluster in containers, whose rig is in another process. */
+export interface KeptProject {
+  /** Says how to use it. */
+  readonly guide: readonly string[];
 }
 
 /** The state of a failed run when its cluster is handed over. */

@@ -69,7 +69,14 @@ export interface ServiceGuest extends GuestBase {
     isCheckpointed: boolean,
   ): Pick<
     ServiceGuest,
-    "program" | "checkpoints" | "ports" | "volumes" | "supervised" | "client" | "clientCommand"
+    | "program"
+    | "checkpoints"
+    | "ports"
+    | "privateSocketOf"
+    | "volumes"
+    | "supervised"
+    | "client"
+    | "clientCommand"
   >;
 }
 
@@ -109,6 +116,8 @@ interface GuestBase extends Support {
   readonly options?: ObjectEntries;
   /** Switches accept clients on these TCP ports in place of their own. The client's is the first. */
   readonly ports?: readonly number[];
+  /** Its VM has one more port, for which each switch accepts clients only on this Unix socket. */
+  readonly privateSocketOf?: (switchName: string) => string;
   /** The folders on its disk that a result can name. */
   readonly volumes?: readonly GuestVolume[];
   /** Present if a supervisor runs its members, and stores their data by name. */

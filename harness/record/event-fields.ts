@@ -96,6 +96,7 @@ interface HarnessEvents {
   /** A search ended this run before its final checks. */
   "cut-short": { by: "time-limit" | "interrupt" };
   "handed-over": None;
+  "fault-repeated": None;
   /** The result of a checker that an adapter or a suite added. */
   check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
   /** What a checker's `ask` returned for a node, or why it threw. */

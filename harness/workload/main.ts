@@ -6,7 +6,8 @@
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
  * `slow-down`, `crowd on`, `crowd off`, `lone <command>`, `drain <deadline>` or
  * `finish <deadline> [<last fault>]` (run clock, microseconds). Until the clients are ready,
- * `replied <time>` gives the last reply that a switch has seen. EOF means that the harness is gone.
+ * `replied <time>` gives the last reply that a switch has seen. `repeated true` or
+ * `repeated false` answers `repeatFault`. EOF means that the harness is gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -15,6 +16,7 @@
  * - `{"secret":pattern}` as soon as it learns of one, also before `ready`
  * - `{"drained":true}` after `drain`, once no operation is in flight or the deadline has passed
  * - `{"finishing":true}` every second from `finish` on
+ * - `{"repeatFault":true}` if the read-back wants the last fault once more
  * - `{"progress":line}` while a request file waits for its application, and during a long read-back
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
  *   workload is broken
@@ -37,6 +39,7 @@ import { HarnessError } from "../support/errors.ts";
 import { addSecretPattern, hideSecrets, onSecret } from "../support/secrets.ts";
 import { VALUE_BYTES } from "./builtin/generator.ts";
 import { guestEndpoint, KV_CLIENT } from "./clients/guest-endpoint.ts";
+import { relayedServices } from "./clients/service-relay.ts";
 import type { GuestClient } from "./contract.ts";
 import { createRecorder } from "./history/recorder.ts";
 import { realClock } from "./real-clock.ts";
@@ -163,6 +166,18 @@ function crash(error: unknown): never {
 }
 
 let lastReplyAt = 0;
+let onRepeated: (isDone: boolean) => void = () => undefined;
+
+function takeReply(at: number): void {
+  lastReplyAt = at;
+}
+
+function repeatFault(): Promise<boolean> {
+  tell({ repeatFault: true });
+  return new Promise((resolve) => {
+    onRepeated = resolve;
+  });
+}
 
 /** Null after an error, which `onError` has been told. */
 async function startLoad(
@@ -176,6 +191,7 @@ async function startLoad(
       ...target,
       target: {
         ...guestEndpoint(target.target, client, by.onError),
+        services: relayedServices(),
         lastReplyAt: isTrafficTold ? () => lastReplyAt : undefined,
       },
     }));
@@ -222,7 +238,7 @@ async function main(): Promise<void> {
     lastFaultAt?: number,
   ): Promise<void> {
     setInterval(() => tell({ finishing: true }), HEARTBEAT_MS);
-    await running.finish(deadline, (progress) => tell({ progress }), lastFaultAt);
+    await running.finish(deadline, (progress) => tell({ progress }), lastFaultAt, repeatFault);
     clearInterval(telling);
     history.close();
     tell({ done: true, operations: recorder.counts() }, () => process.exit(0));
@@ -236,10 +252,8 @@ async function main(): Promise<void> {
       if (lone !== undefined) return workload?.lone(lone);
       const [word = "", argument = "", lastFault] = line.trim().split(/\s+/);
       const deadline = Number(argument);
-      if (word === "replied") {
-        lastReplyAt = Number(argument);
-        return;
-      }
+      if (word === "repeated") return onRepeated(argument === "true");
+      if (word === "replied") return takeReply(Number(argument));
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");
       const hasDeadline = argument !== "" && Number.isSafeInteger(deadline);
       const isStop = (word === "drain" || word === "finish") && hasDeadline;

@@ -8,7 +8,7 @@
  * - A seat is where one client connects, together with the recorder of its operations.
  */
 import type { KeyRead, Micros } from "../record/types.ts";
-import type { LoneCommand, ProbeStatus } from "../rig/client.ts";
+import type { LoneCommand, ProbeStatus, RepeatFault } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -18,14 +18,8 @@ import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.
 import type { Choice } from "./history/choice.ts";
 import type { Recorder } from "./history/recorder.ts";
 import { Bulk, inOrder } from "./pacing/bulk.ts";
-import {
-  type IdleClient,
-  type Loop,
-  type Seat,
-  startClosedLoop,
-  startIdleClient,
-  startOpenLoop,
-} from "./pacing/loops.ts";
+import { endIdleClients, type IdleClient, startIdleClient } from "./pacing/idle-clients.ts";
+import { type Loop, type Seat, startClosedLoop, startOpenLoop } from "./pacing/loops.ts";
 import {
   type ClientPlace,
   dealt,
@@ -65,6 +59,7 @@ export interface LoadOptions {
 }
 
 const LIVE_MAX = 8_000;
+const NOT_REPEATED: RepeatFault = () => Promise.resolve(false);
 
 type Space = KeySpace<Endpoint> & {
   readonly scripts: Scripts | null;
@@ -89,10 +84,11 @@ export class RunningLoad implements Workload {
   #spaces: readonly Space[] = [];
   #probing: readonly Probing[] = [];
   #loops: readonly Loop[] = [];
-  #idle: readonly IdleClient[] = [];
+  #idle: IdleClient[] = [];
   /** Connections of the set-up and the read-back. */
   readonly #bulks: Bulk[] = [];
   #lag: LagMeter | null = null;
+  #repeatFault = NOT_REPEATED;
   #isFaultWindow = false;
   #isClosed = false;
 
@@ -227,6 +223,7 @@ export class RunningLoad implements Workload {
     due: Micros,
     onProgress?: (line: string) => void,
     lastFaultAt?: Micros,
+    repeatFault = NOT_REPEATED,
   ): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
@@ -245,17 +242,18 @@ export class RunningLoad implements Workload {
       const by = { deadline: renewed, patienceUs, isClosed };
       renewed = await readBack(clock, readings, by, onProgress);
     };
+    this.#repeatFault = async () => {
+      // What still measures must not see the fault.
+      await endIdleClients(clock, this.#idle.splice(0), clock.now() + patienceUs, isClosed);
+      this.#lag?.stop();
+      return repeatFault();
+    };
     for (const { requests, places } of this.#spaces)
       await requests?.readBack(places[0].recorder.slot(), onProgress, lastFaultAt);
     await this.#spaces[0]?.requests?.checkSlots(onProgress);
     if (traitsOf(spec.workload).data !== "ids")
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
-    if (isClosed()) return;
-    for (const client of this.#idle) client.wake();
-    await clock.until(
-      () => isClosed() || this.#idle.every((client) => client.hasReplied()),
-      renewed,
-    );
+    await endIdleClients(clock, this.#idle.splice(0), renewed, isClosed);
     this.close();
   }
 
@@ -287,7 +285,9 @@ export class RunningLoad implements Workload {
 
   #withRequests(space: KeySpace<Endpoint>): Space {
     const { spec, clock, earlierSetup } = this.#options;
-    const setting = { ...spec, ...space.places[0], clock, earlierSetup };
+    const [place] = space.places;
+    const target = { ...place.target, repeatFault: () => this.#repeatFault() };
+    const setting = { ...spec, ...place, target, clock, earlierSetup };
     const requests = traitsOf(spec.workload).requests?.open(setting);
     return { ...space, scripts: null, requests };
   }

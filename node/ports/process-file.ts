@@ -318,6 +318,8 @@ export const FileSchema = v.variant("role", [
     vms: v.array(v.object({ vm: name, client: endpoint })),
     /** The switch also forwards each of these, to the same port of the guest. */
     otherPorts,
+    /** A Unix socket, which it forwards to the last port of a checkpointed guest. */
+    privateSocket: v.optional(path),
     /** Present if the guest is native. */
     guestRoute: v.optional(guestRoute),
   }),

@@ -349,6 +349,7 @@ const HARNESS: Describers = new Map<string, Describer>([
   ["audit-pause", () => "client input resumes after the audit, which is not downtime"],
   ["flush-held", () => "holds a flush of the guest, so that the fault follows it"],
   ["flush-hold-expired", () => "releases the flush, since no fault came"],
+  ["fault-repeated", () => "the last fault is repeated without load, and that is not recorded"],
   ["handed-over", () => "interactive from here on: later events are not checked"],
   ["distance", (event) => ({ text: `sites moved ${distanceIn(event)} apart`, mark: "command" })],
   ["teardown", () => "teardown started"],

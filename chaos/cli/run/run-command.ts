@@ -3,6 +3,7 @@
  * `--time-limit` or `--resume` the runs form a campaign: one scenario for many seeds, with progress
  * that can be resumed.
  */
+import { once } from "node:events";
 import { dirname, join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { revisionOf } from "../../../harness/record/project.ts";
@@ -17,7 +18,7 @@ import { renderCampaign } from "../../../reports/text/campaign.ts";
 import { renderReason, renderVerdict } from "../../../reports/text/line.ts";
 import { renderComparison } from "../../../reports/text/results.ts";
 import { needingBullMq } from "../../experiments/queue/load.ts";
-import type { LeftBehind } from "../../run/run.ts";
+import type { KeptProject, LeftBehind } from "../../run/run.ts";
 import { reportingFullDisk } from "../../uses/ci/reporters.ts";
 import { isCampaign, type RunFlags, readRequest } from "../../uses/ci/run-request.ts";
 import { type RunContext, type RunResults, runScenarios } from "../../uses/ci/run-scenarios.ts";
@@ -179,8 +180,18 @@ function singleOutput(own: OwnOutput, results: RunSummary, json: boolean, shell:
  * For `--keep-cluster`: keeps a failed run's cluster up until Ctrl-C or `faultline down`. `rig` is
  * the harness's handle on that cluster.
  */
-async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
+async function keepFailed(
+  rig: Rig | KeptProject,
+  left: LeftBehind,
+  out: string,
+  shell: Shell,
+): Promise<void> {
   const { cwd, err, errScreen } = shell;
+  if ("guide" in rig) {
+    err(`${renderReason(left.verdict, errScreen)}\n${rig.guide.join("\n")}\n`);
+    if (!shell.signal.aborted) await once(shell.signal, "abort");
+    return;
+  }
   const { keepCluster } = await import("../../uses/cluster/service.ts");
   const onError = (message: string): void => err(`${message}\n`);
   await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {

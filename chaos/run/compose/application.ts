@@ -3,9 +3,11 @@
  * It lives in the caller's process, since the controller's container has no Docker.
  */
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
+import { CONTROLLER } from "../../../harness/bed/compose/run-file.ts";
 import type { Container } from "../../../harness/bed/containers/engine/container.ts";
 import { Containers } from "../../../harness/bed/containers/engine/containers.ts";
 import { sampleOf } from "../../../harness/bed/containers/engine/saved-log.ts";
+import { servicesIn } from "../../../harness/bed/containers/engine/services.ts";
 import {
   notReady,
   type StartUp,
@@ -19,6 +21,7 @@ import { nodesBefore, requireOrigin } from "../../../harness/guests/compose/proj
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
+import type { Services } from "../../../harness/rig/services.ts";
 import type { ServiceError, WorkerCalls } from "./protocol.ts";
 
 const POLL_MS = 25;
@@ -48,6 +51,7 @@ export class Application implements StartUp {
   readonly project: RunProject<Stack>;
   readonly containers: Containers;
   readonly setup: ApplicationSetup;
+  readonly services: Services;
   readonly #early: readonly Container[];
   #worker: Worker | null = null;
   #failure: Error | null = null;
@@ -71,6 +75,7 @@ export class Application implements StartUp {
       },
       stack.nodes.filter(({ service }) => !setup.members.includes(service)),
     );
+    this.services = servicesIn(this.containers, project, project.containerOf(CONTROLLER));
     this.#early = nodesBefore(stack, setup.members).map(({ name }) => this.containers.of(name));
   }
 

@@ -42,9 +42,14 @@ function projectFilter({ name }: RunProject<Origin>): string {
   return `--filter=label=${PROJECT_LABEL}=${name}`;
 }
 
-async function runOnce(project: RunProject<Origin>, service: string): Promise<void> {
+/** Returns its id. */
+export function containerOfService(project: RunProject<Origin>, service: string): Promise<string> {
   const filters = [projectFilter(project), `--filter=label=${SERVICE_LABEL}=${service}`];
-  const container = await project.docker("ps", "--all", "--quiet", ...filters);
+  return project.docker("ps", "--all", "--quiet", ...filters);
+}
+
+async function runOnce(project: RunProject<Origin>, service: string): Promise<void> {
+  const container = await containerOfService(project, service);
   const { isOk, status, all } = await project.attempt(["docker", "start", "--attach", container]);
   if (!isOk) throw exitError(service, String(status), project.excerpt(all, LOG_LINES));
 }

@@ -9,6 +9,13 @@ import type { StampedLine } from "../../../harness/bed/containers/engine/saved-l
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Address } from "../../../harness/rig/connection.ts";
+import type {
+  CommandResult,
+  NoResult,
+  PathContent,
+  ServiceCommand,
+  ServicePath,
+} from "../../../harness/rig/services.ts";
 import type { SecretPattern } from "../../../harness/support/secrets.ts";
 import type { SentInputs } from "../../../harness/workload/requests/syntax/inputs.ts";
 import type { Proof } from "../../faults/fault.ts";
@@ -40,6 +47,14 @@ interface RunDetails {
   readonly replay: string;
   /** At Level 3, the first requests may go to the guest's native set-up. */
   readonly maySendNatively: boolean;
+  /** A run that does not pass is handed to `CallerCalls.keep`. */
+  readonly isKept: boolean;
+}
+
+export interface KeptState {
+  readonly verdict: RunOutcome["verdict"];
+  /** Where `in-member` works: the Compose service of the active host, or the controller. */
+  readonly entrance: string | undefined;
 }
 
 /**
@@ -82,7 +97,21 @@ export interface ServiceError extends StampedLine {
   readonly process: string;
 }
 
-export interface CallerCalls<PointResult = unknown> {
+/** `Services` for those outside the guest. A result has the id of its bytes in their place. */
+export interface ServiceCalls {
+  isOutside(service: string): boolean;
+  runOutside(
+    command: ServiceCommand,
+  ): Promise<NoResult | (Omit<CommandResult, "stdout"> & { readonly stdout: number })>;
+  inspectOutside(
+    place: ServicePath,
+  ): Promise<
+    NoResult | Exclude<PathContent, { kind: "file" }> | { kind: "file"; readonly bytes: number }
+  >;
+  nextPart(id: number): { readonly base64: string; readonly isLast: boolean };
+}
+
+export interface CallerCalls<PointResult = unknown> extends ServiceCalls {
   progress(line: string): void;
   /** A secret that the worker has learned. The caller saves the logs of the application. */
   addSecret(pattern: SecretPattern): void;
@@ -91,6 +120,8 @@ export interface CallerCalls<PointResult = unknown> {
   /** The service of the application that gets the writes, if one does. */
   receiver(): string | undefined;
   readErrors(): Promise<readonly ServiceError[]>;
+  /** The cluster stays up until it resolves. */
+  keep(state: KeptState): Promise<void>;
   /** Returns whether the condition that the caller waits for now holds. */
   update(update: Update): boolean;
   /** A result of `measure` that already answers its question. The measurement goes on. */

@@ -10,6 +10,7 @@ import { writeDocument } from "../../../harness/record/writer.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
 import type { ProjectContext } from "./deploy.ts";
+import { guideTo } from "./kept-project.ts";
 import type { RemoteOutcome } from "./protocol.ts";
 import { startSession } from "./session.ts";
 
@@ -51,12 +52,17 @@ async function runOnce(
       signal,
       deferRemoval: options.deferRemoval,
       workload: plan.workload.name,
+      async keep({ verdict, entrance }, deployed) {
+        const guide = await guideTo(deployed, plan.topology, entrance);
+        await options.keep?.({ guide }, { verdict, faults: [], known: [] });
+      },
     });
     try {
       folder = createRunFolder({ root, startedAt, scenario: plan.scenario, seed: plan.seed }).path;
       const outcome = await session.worker.run(plan, {
         commit,
         replay: options.replayOf(folder, plan),
+        isKept: options.keep !== undefined,
         maySendNatively: session.isGuestLast && !keptForVm.has(plan.workload.name),
       });
       verdict = withPathsIn(folder, outcome);

@@ -30,9 +30,12 @@ import {
   type ProjectContext,
   withProgress,
 } from "./deploy.ts";
-import type { CallerCalls, WorkerCalls } from "./protocol.ts";
+import type { CallerCalls, KeptState, ServiceCalls, WorkerCalls } from "./protocol.ts";
+import { serviceCallsOf } from "./services.ts";
 
 const WORKER = ["node", "/app/dist/bin/harness/controller.js"];
+
+type KeepProject = (state: KeptState, deployed: Deployed) => Promise<void>;
 
 export interface Session<Calls extends object = WorkerCalls> {
   readonly worker: BirpcReturn<Calls, CallerCalls>;
@@ -51,7 +54,8 @@ export interface Session<Calls extends object = WorkerCalls> {
 /** @throws HarnessError NO_DOCKER, COMPOSE_FAILED; nothing is then left behind */
 export async function startSession<Job = never, Result = unknown>(
   spec: ClusterSpec,
-  context: ProjectContext & Partial<Pick<CallerCalls<Result>, "update" | "answer">>,
+  context: ProjectContext &
+    Partial<Pick<CallerCalls<Result>, "update" | "answer">> & { readonly keep?: KeepProject },
 ): Promise<Session<WorkerCalls<Job, Result>>> {
   const { env, signal, onProgress: progress, update = () => false, workload = "" } = context;
   const { answer = () => undefined } = context;
@@ -75,6 +79,7 @@ export async function startSession<Job = never, Result = unknown>(
       progress,
       update,
       answer,
+      keep: async (state) => context.keep?.(state, deployed),
       startApplication,
       ...questionsTo(application),
       addSecret: addSecretPattern,
@@ -116,8 +121,9 @@ export async function startSession<Job = never, Result = unknown>(
 
 function questionsTo(
   application: Deployed["application"],
-): Pick<CallerCalls, "receiver" | "readErrors"> {
+): Pick<CallerCalls, "receiver" | "readErrors"> & ServiceCalls {
   return {
+    ...serviceCallsOf(application),
     receiver: () => application?.receiver,
     readErrors: async () => (await application?.readErrors()) ?? [],
   };

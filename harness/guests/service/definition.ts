@@ -5,9 +5,12 @@
 
 import * as v from "valibot";
 import { DATA_DIR } from "../../../node/block/sandbox-script.ts";
+import { serviceOf } from "../../bed/compose/layout.ts";
 import type { Env } from "../../docker/file/deployment.ts";
 import { HarnessError } from "../../support/errors.ts";
 import {
+  COMMAND_PORT,
+  commandSocketOf,
   HOLD_FILE,
   LOGIN_FILE,
   OUTLINE_VARIABLE,
@@ -148,10 +151,13 @@ function defineService(
       const { ports = [], published = [], memberPorts = [], clientMember = "" } = outline;
       const { client, ...rest } = clientOfUrl(url, { loginFile: LOGIN_FILE });
       const application = { published, memberPorts, startMs: limitsOfApplication(options).startMs };
+      const takesCommands = isCheckpointed && outline.takesCommands === true;
+      const vmPorts = takesCommands ? [...ports, COMMAND_PORT] : ports;
       const hosted = { ...program, ...readinessOf(url), port: ports[0] ?? 0 };
       return {
-        ...(isCheckpointed ? inVm(hosted, ports, options) : { program: hosted }),
+        ...(isCheckpointed ? inVm(hosted, vmPorts, options) : { program: hosted }),
         ports,
+        ...(takesCommands && { privateSocketOf: (name) => commandSocketOf(serviceOf(name)) }),
         volumes: outline.volumes ?? [],
         supervised: { isContainer: true, clientMember, loginFile: LOGIN_FILE, holdFile: HOLD_FILE },
         ...rest,

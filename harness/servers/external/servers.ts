@@ -28,7 +28,7 @@ export interface Servers {
   isRefusal(error: Error): boolean | undefined;
   readonly onMisuse: (message: string) => void;
   /** How an HTTP workload reaches the servers from a site. */
-  endpoint(site: SiteName): Pick<Endpoint, "address" | "tunnel" | "deployment">;
+  endpoint(site: SiteName): Pick<Endpoint, "address" | "tunnel" | "deployment" | "services">;
   /** Hides secrets in a server's error. */
   readonly redact?: (text: string) => string;
   /** Calls `start`, and again if it failed only because the servers were still being set up. */

@@ -9,6 +9,7 @@
 
 import type { Socket } from "node:net";
 import type { ContainerBed } from "../../bed/containers/bed.ts";
+import { servicesIn } from "../../bed/containers/engine/services.ts";
 import { contentOf } from "../../docker/file/sources.ts";
 import {
   behindPublished,
@@ -20,6 +21,7 @@ import {
 import type { Address, Endpoint, ReusableDeployment } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { SiteName, SystemSpec } from "../../rig/rig.ts";
+import type { Services } from "../../rig/services.ts";
 import type { Servers } from "../../servers/external/servers.ts";
 import type { RoleWatch } from "../../servers/external/watch.ts";
 import type { ClientUrl } from "../../servers/protocols/client-url.ts";
@@ -69,6 +71,7 @@ export class StackServers implements Servers {
   readonly #env: StartContext["env"];
   readonly #onProgress: (line: string) => void;
   readonly #deployment: ReusableDeployment;
+  readonly #services: Services | undefined;
   #turn = 0;
 
   constructor(bed: ContainerBed, watch: RoleWatch, run: StackRun) {
@@ -82,6 +85,8 @@ export class StackServers implements Servers {
     this.#env = env;
     this.#onProgress = onProgress;
     this.#deployment = run.deployment;
+    const holder = bed.project.holderOf(CLIENT_NODES.a);
+    this.#services = run.isKept ? undefined : servicesIn(bed.containers, bed.project, holder);
     this.protocol = PROTOCOLS.get(url?.scheme ?? "");
     this.targets = addressesOf(stack, url).flatMap(({ address, port }) =>
       requireNodes(stack, address).map((node) => ({ node, port })),
@@ -153,9 +158,10 @@ export class StackServers implements Servers {
     return this.protocol?.isRefusal?.(error) ?? error.message === NO_CONNECTION;
   }
 
-  endpoint(site: SiteName): Pick<Endpoint, "tunnel" | "deployment"> {
+  endpoint(site: SiteName): Pick<Endpoint, "tunnel" | "deployment" | "services"> {
+    const shared = { deployment: this.#deployment, services: this.#services };
     if (this.#bed.setup.topology.sites?.[CLIENT_NODES[site]] !== undefined)
-      return { tunnel: (to) => this.tunnel(site, to), deployment: this.#deployment };
+      return { tunnel: (to) => this.tunnel(site, to), ...shared };
     const hint = "Example: --site b=db";
     throw new HarnessError("BAD_SCENARIO", "clients at site b need a service there", { hint });
   }

@@ -9,6 +9,7 @@ import { guestAddressOf, HOLD_FILE } from "../../guests/compose/manifest/layout.
 import { configuredGuestOf, isCheckpointed } from "../../guests/registry.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { guestEndpoint } from "../../workload/clients/guest-endpoint.ts";
+import { relayedServices } from "../../workload/clients/service-relay.ts";
 import { READY_MS } from "../../workload/readiness.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { traitsOf } from "../../workload/traits.ts";
@@ -43,9 +44,10 @@ export function holdSetUp(spec: ClusterSpec, options: RealOptions): NativeProof 
     async run(host, bed) {
       const address = { address: guestAddressOf(host), port: ports[0] ?? 0 };
       const endpoint = guestEndpoint(address, client, (error) => bed.breakBy(error));
+      const services = relayedServices(host);
       const load = requests.open({
         clock: realClock(() => bed.now()),
-        target: { ...endpoint, deployment: { identity: bed.real } },
+        target: { ...endpoint, services, deployment: { identity: bed.real } },
         options: loadOfGuest?.options,
         timeoutMs: client.application?.startMs,
         precedesRestart: true,

@@ -147,6 +147,7 @@ function switchFile(name: string, base: FileBase, { plan, spec }: FileContext): 
     listen: listenOf(name, "lan", plan),
     vms,
     otherPorts,
+    privateSocket: guest.privateSocketOf?.(name),
     guestRoute: route,
   };
 }

@@ -6,7 +6,7 @@ import type { Micros } from "../../record/types.ts";
 import type { Clock, DialOptions, SystemSession } from "../../rig/connection.ts";
 import type { Ending } from "../contract.ts";
 import type { Choice } from "../history/choice.ts";
-import { createSlotPool, type Recorder, type Slot } from "../history/recorder.ts";
+import type { Recorder, Slot } from "../history/recorder.ts";
 
 export interface Loop {
   /** Stops invoking operations and lets those in flight finish. */
@@ -133,43 +133,5 @@ export function startTimetable(
   clock.after(due() - from, wake);
   return () => {
     isStopped = true;
-  };
-}
-
-export interface IdleClient {
-  /** Sends the last ping, and again after each reconnect until it has a reply. */
-  wake(): void;
-  hasReplied(): boolean;
-  close(): void;
-}
-
-/**
- * An idle client sends one ping when its connection opens, and nothing more until the run ends.
- * The value of each ping is the number of its connection, so the history shows every reconnect.
- */
-export function startIdleClient(key: string, { recorder, dial }: Seat): IdleClient {
-  const slots = createSlotPool(recorder);
-  let connections = 0;
-  let role: "load" | "readback" = "load";
-  let hasReplied = false;
-  const ping = (): void => {
-    const choice = { f: "ping", key, value: String(connections), role } as const;
-    slots.start(choice, session, ({ kind }) => {
-      hasReplied ||= kind === "ok" && choice.role === "readback";
-    });
-  };
-  const session = dial({
-    opened() {
-      connections += 1;
-      if (!hasReplied) ping();
-    },
-  });
-  return {
-    wake() {
-      role = "readback";
-      if (session.isOpen()) ping();
-    },
-    hasReplied: () => hasReplied,
-    close: () => session.close(),
   };
 }

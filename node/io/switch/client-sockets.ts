@@ -6,6 +6,8 @@
  */
 
 import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import type { VmId } from "../../core/identity.ts";
 import { unreachable } from "../../core/invariant.ts";
@@ -17,7 +19,7 @@ import {
   type SiteNumber,
   sessionOf,
 } from "../../core/switch/home.ts";
-import type { Endpoint } from "../../ports/process-file.ts";
+import type { Endpoint, SwitchFile } from "../../ports/process-file.ts";
 import { bind } from "../shared/net/handshake-server.ts";
 import { batchEvents, type SwitchInput } from "./client-events.ts";
 
@@ -38,15 +40,32 @@ const KEEP_ALIVE_MS = 300_000;
 
 /** V8 keeps typed arrays up to this size on its heap. */
 const ON_HEAP_BYTES_MAX = 64;
-/** Binds a VM's client-facing address. @throws EndProcess addressTaken */
-export function listenForClients(endpoint: Endpoint, accept: (socket: Socket) => void) {
+
+type FurtherEntrances = Pick<SwitchFile, "otherPorts" | "privateSocket">;
+
+/** In the order of the guest's ports. */
+function entrancesOf(
+  first: Endpoint,
+  { otherPorts = [], privateSocket }: FurtherEntrances,
+): readonly (Endpoint | string)[] {
+  const endpoints = [first, ...otherPorts.map((port) => ({ ...first, port }))];
+  return privateSocket === undefined ? endpoints : [...endpoints, privateSocket];
+}
+
+/** Binds a VM's client-facing address, or a Unix socket. @throws EndProcess addressTaken */
+export async function listenForClients(
+  entrance: Endpoint | string,
+  accept: (socket: Socket) => void,
+): Promise<void> {
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
   const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, (socket) => {
     // Errors are handled by the `close` event that follows.
     socket.on("error", () => undefined);
     accept(socket);
   });
-  return bind(server, endpoint);
+  if (typeof entrance !== "string") return bind(server, entrance);
+  rmSync(entrance, { force: true });
+  await once(server.listen(entrance), "listening");
 }
 
 /** Each call returns the next number that stands for this port. */
@@ -86,11 +105,11 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
 
   return {
     /** @throws EndProcess addressTaken when the address cannot be bound */
-    async listen(vm: VmId, first: Endpoint, otherPorts: readonly number[] = []): Promise<void> {
-      const ports = [first.port, ...otherPorts];
-      for (const [index, port] of ports.entries())
-        await listenForClients({ ...first, port }, (socket) =>
-          accept(vm, nextSession(index, ports.length), socket),
+    async listen(vm: VmId, first: Endpoint, further: FurtherEntrances = {}): Promise<void> {
+      const entrances = entrancesOf(first, further);
+      for (const [index, entrance] of entrances.entries())
+        await listenForClients(entrance, (socket) =>
+          accept(vm, nextSession(index, entrances.length), socket),
         );
     },
     perform(effect: ClientEffect) {
@@ -110,7 +129,10 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
           });
         case "reset-client":
           sockets.delete(session);
-          return void socket.resetAndDestroy();
+          // Only TCP has a reset.
+          return void (socket.localPort === undefined
+            ? socket.destroy()
+            : socket.resetAndDestroy());
         case "pause-client":
           paused.add(session);
           return void socket.pause();

@@ -113,8 +113,7 @@ class SwitchDriver {
     if (file.trunk !== null)
       this.#trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
     if (this.route !== null) await this.route.listen();
-    else
-      for (const { vm, client } of file.vms) await this.clients.listen(vm, client, file.otherPorts);
+    else for (const { vm, client } of file.vms) await this.clients.listen(vm, client, file);
   }
 
   statusOfVms(): readonly Fields[] {

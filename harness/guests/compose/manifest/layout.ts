@@ -39,6 +39,17 @@ export function handOverFolderOf(member: string): string {
   return `${RUNTIME}/members/${member}`;
 }
 
+/** The VM takes a run's commands on it. It is one of the cluster's, so no member's port has it. */
+export const COMMAND_PORT = 7_001;
+
+/**
+ * Where a run's members take commands. Natively it is the socket of their host's container. For a VM
+ * it is that of a switch, which has no TCP port for them.
+ */
+export function commandSocketOf(container: string): string {
+  return `${STATE}/commands-${container}.sock`;
+}
+
 /** The host name at which switches reach the guest of a host. */
 export function guestAddressOf(host: string): string {
   return `faultline-guest-${host}`;
@@ -56,6 +67,8 @@ export interface Outline {
   /** The level that the containers are for. Default: 2. */
   readonly level?: number;
   readonly volumes?: readonly GuestVolume[];
+  /** As in the manifest. */
+  readonly takesCommands?: true;
   /** By any service of the user's file. */
   readonly published: readonly PublishedPort[];
 }

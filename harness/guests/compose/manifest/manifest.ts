@@ -5,6 +5,8 @@
  */
 
 export interface Manifest {
+  /** The clients of a run may run commands in the members. */
+  readonly takesCommands?: true;
   /** Each follows the members that it depends on. */
   readonly members: readonly Launch[];
   /** The member whose exit ends the guest. */

@@ -12,7 +12,10 @@ const SYSCTLS = {
   "net.ipv4.ping_group_range": "0 2147483647",
 };
 
-export function processOf(member: HostedMember, command: readonly string[]): object {
+export function processOf(
+  member: HostedMember,
+  command: readonly string[],
+): Record<"args" | "env", readonly string[]> & Record<string, unknown> {
   const { identity, capabilities, invocation } = member;
   // JSON cannot hold the number for no limit. The host has none then, and the member inherits that.
   const limits = Object.entries(member.limits).filter(([, { hard }]) => hard !== -1);
@@ -27,6 +30,16 @@ export function processOf(member: HostedMember, command: readonly string[]): obj
     capabilities: { bounding: capabilities, effective: capabilities, permitted: capabilities },
     rlimits: limits.map(([kind, limit]) => ({ type: `RLIMIT_${kind.toUpperCase()}`, ...limit })),
   };
+}
+
+/**
+ * The process of a client's command, in three parts between zero bytes. command-server.ts joins them
+ * with the program's arguments, and with further variables.
+ */
+export function commandTemplateOf(member: HostedMember): string {
+  const { args, env, ...rest } = processOf(member, [INIT, "-s", "--"]);
+  const opened = (value: object): string => JSON.stringify(value).slice(0, -1);
+  return `${opened(rest)},"args":${opened(args)}\0],"env":${opened(env)}\0]}`;
 }
 
 export function configOf(member: HostedMember): object {

@@ -2,10 +2,11 @@
 import { quote } from "../../../../node/block/shell.ts";
 import { startsAfterReboot } from "../../../docker/restart-policy.ts";
 import { bootPlanOf, firstCheckMsOf } from "../manifest/boot-plan.ts";
-import { HOST_GATEWAY, RUN } from "../manifest/layout.ts";
+import { COMMAND_PORT, HOST_GATEWAY, RUN } from "../manifest/layout.ts";
 import { type Manifest, peersOf } from "../manifest/manifest.ts";
+import { COMMAND_SERVER } from "./command-server.ts";
 import type { HostedMember } from "./member.ts";
-import { configOf, processOf } from "./oci.ts";
+import { commandTemplateOf, configOf, processOf } from "./oci.ts";
 import { storageScriptOf } from "./storage.ts";
 
 /** Private, and just below the ranges that Docker hands out. */
@@ -32,6 +33,7 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
     gateway: `${SUBNET}.1`,
     set_up_attempts: members.length === 1 ? 1 : SET_UP_ATTEMPTS,
     order: guest.boot ?? "compose",
+    command_port: guest.takesCommands ? COMMAND_PORT : "",
     facts: JSON.stringify(bootPlanOf(guest)),
   };
   const files = new Map([
@@ -40,6 +42,7 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
     ["forwarding", forwardingOf(guest)],
     ["roots", members.map(({ root }) => `${root}\n`).join("")],
   ]);
+  if (guest.takesCommands) files.set("commands.pl", COMMAND_SERVER);
   for (const member of members) {
     const own = `members/${member.name}`;
     const peers = Object.entries(peersOf(member, guest)).map(
@@ -50,6 +53,10 @@ export function planFilesOf(guest: HostedGuest): ReadonlyMap<string, string> {
     files.set(`${own}/hostname`, `${member.hostname}\n`);
     files.set(`${own}/hosts`, hostsOf(member, guest) + peers.join(""));
     files.set(`${own}/resolv.conf`, guest.resolver);
+    if (guest.takesCommands) {
+      files.set(`${own}/command`, commandTemplateOf(member));
+      files.set(`${own}/folder`, member.folder);
+    }
     if (member.health !== undefined)
       files.set(`${own}/check.json`, JSON.stringify(processOf(member, member.checkCommand)));
   }

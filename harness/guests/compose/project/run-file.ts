@@ -25,8 +25,9 @@ function clusterOfRun(
   ports: PortPlan,
   place: Omit<HostPlace, "manifest">,
 ): { readonly services: Services; readonly networks: object; readonly volumes: object } {
-  const outline = { ...ports.outline, volumes: volumesOf(guest) };
-  const cluster = clusterOf(guest, outline, { ...place, manifest: manifestOf(guest, ports) });
+  const outline = { ...ports.outline, volumes: volumesOf(guest), takesCommands: true } as const;
+  const manifest = { ...manifestOf(guest, ports), takesCommands: true } as const;
+  const cluster = clusterOf(guest, outline, { ...place, manifest });
   const handOvers = handOversOf(guest, ({ settings, image }) => {
     const { command, environment, platform, working_dir: folder } = settings;
     return literal({ image: image.tag, command, environment, platform, working_dir: folder });

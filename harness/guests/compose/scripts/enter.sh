@@ -2,8 +2,12 @@
 # shellcheck shell=dash disable=SC1090,SC1091,SC2154 # The plan sets variables.
 # Runs a command in a member, as `docker compose exec` would in its container.
 # Usage, in the active host's container: in-member <member> <command>...
+# In the controller of a run it also reaches the members of a VM, but without a terminal.
 set -eu
 plan=/tmp/plan
+if [ ! -d "$plan" ] && [ -S /state/services.sock ]; then
+  exec node /app/dist/harness/guests/compose/enter/main.js "$@"
+fi
 . "$plan/settings"
 if [ $# -lt 2 ] || [ ! -f "$plan/members/$1/settings" ]; then
   echo "usage: in-member <member> <command>... The members are: $members" >&2

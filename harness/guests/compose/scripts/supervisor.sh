@@ -106,6 +106,13 @@ until_end() {
   return "${status:-1}"
 }
 
+# For the clients of a run. vm/disks.sh has given the VM its Perl.
+serve_commands() {
+  [ "$boot" = vm ] || exec perl "$plan/commands.pl" "/state/commands-$(hostname).sock"
+  export PERL5LIB=/perl
+  exec /perl/ld-linux-x86-64.so.2 --library-path /perl /perl/perl "$plan/commands.pl" "$command_port"
+}
+
 # Usage: fail_as <code>. It applies to any command of this shell that fails from now on.
 # shellcheck disable=SC2064
 fail_as() { trap "[ \$? = 0 ] || tell_host failed $1" EXIT; }
@@ -126,6 +133,7 @@ for name in $members; do
   report_waiting
 done
 cd /
+[ -z "$command_port" ] || serve_commands 4>&- 5>&- &
 fail_as storage
 . "$plan/storage"
 fail_as supervisor
