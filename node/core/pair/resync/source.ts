@@ -23,6 +23,7 @@ import {
 import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import { type BodyOf, COPY_MAX, type ExtentList, type ReportedState } from "../contract/frames.ts";
+import { hasRestarted } from "../reconnect/choose-source.ts";
 import { countExtents, differencesOf, digestOf } from "../reconnect/digests.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
@@ -56,7 +57,10 @@ export function beginSource(
 ): void {
   const isUnderGuest = redirectedHostOf(session) !== undefined;
   session.resync = new ResyncSource(handshake.isFull, handshake.peer, isUnderGuest);
-  if (!handshake.isFull) findUnmarkedExtents(host, handshake.mine, handshake.peer);
+  // A full copy takes far longer than the wait, and costs the most if it is interrupted.
+  if (handshake.isFull) return;
+  findUnmarkedExtents(host, handshake.mine, handshake.peer);
+  if (hasRestarted(handshake.mine, handshake.peer)) host.rejoin.peerRestarted(host.now);
 }
 
 /**

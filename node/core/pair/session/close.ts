@@ -63,6 +63,7 @@ export function closeSession(host: HostState, why: string): void {
     note(host, { what: "session", state: "closed", verdict: session.verdict.row, why });
     noteSilentPaths(host);
     host.handshake.begin(host.now);
+    host.rejoin.sessionClosed(host.now);
     if (path?.conn !== session.conn || path.silentFor >= host.config.timing.silence) linkLost(host);
   } else host.handshake.abandon(session);
   host.session = { kind: "none" };

@@ -130,7 +130,7 @@ export class HostState extends DiskCopyState {
     this.lease = new Lease(config.timing);
     this.disk = new DiskHealth(this.policy.slowDiskMs);
     this.eligibility = new Eligibility(this.policy.guestCrashLimit);
-    this.rejoin = new Rejoin(config.timing.rejoin, this.policy.flapBackOffMaxMs);
+    this.rejoin = new Rejoin(config.timing, this.policy.flapBackOffMaxMs);
     this.protection = new Protection(config);
     this.paths = config.paths.map((path) => new PathState(path));
     this.services = config.services.map((id) => new ServiceState(id));

@@ -2,9 +2,13 @@
  * Delays a resync while the links flap, because each interrupted resync stalls the guest's writes.
  * session/close.ts reports lost sessions, and resync/source.ts starts copying once a session has
  * lasted for `wait`.
+ *
+ * A peer's restart explains a lost session without a bad link, so that peer is resynced at once. If
+ * it then leaves before the wait would have ended, it may be in a crash loop, and waits again.
  */
 
 import type { RandomId } from "../../identity.ts";
+import type { Timing } from "../../timing.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 
 /** Resyncs interrupted within this time count as one flapping link. */
@@ -15,20 +19,45 @@ export const FLAP_ALERT = { losses: 3, within: 10_000 } as const;
 const SAVE_RETRY: Milliseconds = 5_000;
 
 export class Rejoin {
-  /** How long a session must have been open before copying begins. */
-  wait: Milliseconds;
   /** After a split brain, the earliest time to save the blocks that this host discards. */
   saveAt: Instant = 0;
   readonly #firstWait: Milliseconds;
+  readonly #restartWait: Milliseconds;
   readonly #longestWait: Milliseconds;
+  #backOff: Milliseconds;
+  #isWaived = false;
+  /** The last waiver, and when a session with that process of the peer last ended. */
+  #waiver: { readonly at: Instant; leftAt: Instant } | null = null;
+  /** A resync was interrupted or a peer left early, so no wait is waived before this. */
+  #waryUntil: Instant = Number.NEGATIVE_INFINITY;
   #losses = { count: 0, at: 0, peerStartId: null as RandomId | null };
   #lostAt: Instant = 0;
   #peerStartId: RandomId | null = null;
 
-  constructor(firstWait: Milliseconds, longestWait: Milliseconds) {
-    this.#firstWait = Math.min(firstWait, longestWait);
+  constructor(timing: Pick<Timing, "rejoin" | "rejoinRestarted">, longestWait: Milliseconds) {
+    this.#firstWait = Math.min(timing.rejoin, longestWait);
+    this.#restartWait = Math.min(timing.rejoinRestarted ?? 0, longestWait);
     this.#longestWait = longestWait;
-    this.wait = this.#firstWait;
+    this.#backOff = this.#firstWait;
+  }
+
+  /** How long a session must have been open before copying begins. */
+  get wait(): Milliseconds {
+    return this.#isWaived ? this.#restartWait : this.#backOff;
+  }
+
+  /** The session that has just opened is with a restarted peer, which needs a resync. */
+  peerRestarted(now: Instant): void {
+    const last = this.#waiver;
+    if (last !== null && last.leftAt - last.at < this.#firstWait)
+      this.#waryUntil = Math.max(this.#waryUntil, last.leftAt + FLAP_WINDOW);
+    this.#isWaived = now >= this.#waryUntil;
+    this.#waiver = this.#isWaived ? { at: now, leftAt: now } : null;
+  }
+
+  sessionClosed(now: Instant): void {
+    this.#isWaived = false;
+    if (this.#waiver !== null) this.#waiver.leftAt = now;
   }
 
   /** A session's link failed. Returns true at the moment it counts as flapping. */
@@ -42,7 +71,8 @@ export class Rejoin {
   /** Losing the same peer process again points to the link, and doubles the wait. */
   interrupted(peerStartId: RandomId | null, now: Instant): void {
     const isFlap = this.#peerStartId === peerStartId && now - this.#lostAt < FLAP_WINDOW;
-    this.wait = isFlap ? Math.min(2 * this.wait, this.#longestWait) : this.#firstWait;
+    this.#backOff = isFlap ? Math.min(2 * this.#backOff, this.#longestWait) : this.#firstWait;
+    this.#waryUntil = now + FLAP_WINDOW;
     this.#lostAt = now;
     this.#peerStartId = peerStartId;
   }
