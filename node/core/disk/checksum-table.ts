@@ -99,6 +99,15 @@ export class ChecksumTable {
     }
   }
 
+  /** The byte ranges of the disk that hold entries. The rest of the table is all zeros. */
+  filledRanges(): readonly (readonly [start: number, end: number])[] {
+    const { sums } = this.#place;
+    return this.#chunks.flatMap((chunk, index) => {
+      const start = sums + index * CHUNK_SIZE;
+      return chunk === undefined ? [] : [[start, start + chunk.byteLength] as const];
+    });
+  }
+
   /** The number of entries that are not empty. It never decreases. */
   countWritten(): number {
     return this.#writtenCount;

@@ -45,10 +45,10 @@ export class Checksums {
       digests.fill(EMPTY_DIGEST);
       // The last extent may be shorter, and so have another digest.
       const stale = new Set([digests.length - 1]);
-      for (let lba = 0; found.has(id) && lba < blocks; lba += 1) {
-        if (sums[lba] === ZERO_BLOCK_SUM) continue;
-        this.#filled += 1;
-        stale.add(extentOf(lba));
+      for (let extent = 0; found.has(id) && extent < digests.length; extent += 1) {
+        const filled = countFilledIn(sums, extent);
+        this.#filled += filled;
+        if (filled > 0) stale.add(extent);
       }
       this.#volumes.set(id, { sums, digests, stale });
     }
@@ -109,6 +109,14 @@ export class Checksums {
     }
     return all;
   }
+}
+
+function countFilledIn(sums: Uint32Array, extent: number): number {
+  const first = extent * BLOCKS_PER_EXTENT;
+  const end = Math.min(first + BLOCKS_PER_EXTENT, sums.length);
+  let count = 0;
+  for (let lba = first; lba < end; lba += 1) if (sums[lba] !== ZERO_BLOCK_SUM) count += 1;
+  return count;
 }
 
 function digest(sums: Uint32Array, extent: number): number {

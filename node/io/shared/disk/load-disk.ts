@@ -88,8 +88,10 @@ function* rewriteLastFlush(
     unflushed = 0;
     return new Promise((resolve) => device.flush(resolve));
   };
-  for (const { volume, blocks, data } of layout.volumes) {
-    for (const _ of eachFilledBlock(device, end, data, rewrite)) yield flushIfDue();
+  for (const { volume, blocks, sums, data } of layout.volumes) {
+    // The table of a large volume is mostly empty, and has just been read.
+    for (const [from, to] of [[end, sums] as const, ...store.sumsOf(volume).filledRanges()])
+      for (const _ of eachFilledBlock(device, from, to, rewrite)) yield flushIfDue();
     end = data + BLOCK_SIZE * blocks;
     const warm = Array.from(intents.get(volume) ?? [], (extent) => extent * BLOCKS_PER_EXTENT).map(
       (first) => ({ first, count: Math.min(BLOCKS_PER_EXTENT, blocks - first) }),
