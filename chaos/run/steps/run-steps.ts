@@ -104,7 +104,7 @@ class Timeline {
         await this.#prepareGuest(step, index, workload);
       const isAimed = isReached && (await this.#aimer?.hold(step, number)) === true;
       if (isReached && !isAimed && this.#series !== null && isFaultStep(step))
-        isReached = await awaitInstant(this.#series, number);
+        isReached = await this.#reachAtRandom(this.#series, step, number);
       if (!isReached) {
         const after = step.when?.after ?? null;
         // A system that does not recover fails a random plan too.
@@ -287,7 +287,8 @@ class Timeline {
       if (this.#plan.workload.spec.warmsEmulator === true)
         this.#onProgress("waiting until the pair is redundant and the service is steady");
       const isRepaired = await awaitRepair(this.#series);
-      if (isRepaired) await this.#wait(when.plusMs);
+      // A flush decides the instant of an aimed fault.
+      if (isRepaired && !isAimedFault(step)) await this.#wait(when.plusMs);
       return isRepaired;
     }
     if (when.after === "recovered") await this.#injections.untilHealed();
@@ -315,6 +316,12 @@ class Timeline {
     return hasOccurred || withinMs !== undefined;
   }
 
+  /** A fault that could not be aimed has its random pause now. */
+  async #reachAtRandom(series: SeriesRun, step: PlanStep, number: number): Promise<boolean> {
+    if (isAimedFault(step)) await this.#wait(step.when?.plusMs);
+    return awaitInstant(series, number);
+  }
+
   /** Nothing restarts an adapter's node that has exited by itself, so waiting for it is futile. */
   #lostNode(): string | undefined {
     const rig = this.#rig;
@@ -335,4 +342,8 @@ class Timeline {
       if (isUnderWay()) return;
     }
   }
+}
+
+function isAimedFault(step: PlanStep): boolean {
+  return isFaultStep(step) && step.isAimed === true;
 }
