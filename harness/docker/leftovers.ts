@@ -70,11 +70,35 @@ function projectOf(name: string): string | undefined {
 }
 
 /**
- * Removes containers, networks, volumes, images and files. Returns what remains.
- *
- * Containers go one at a time. When several leave a network at once, an engine before 28.1 can
- * miscount the network's endpoints, and then refuses to remove it until the engine restarts.
+ * Running containers go one at a time. When several leave a network at once, an engine before 28.1
+ * can miscount the network's endpoints, and then refuses to remove it until the engine restarts.
  */
+async function removeContainers(names: readonly string[], env: Env): Promise<void> {
+  const [{ list, remove }] = KINDS;
+  if (names.length === 0) return;
+  const [printed, stopped] = await Promise.all([
+    docker(["version", "--format={{.Server.Version}}"], env),
+    docker([...list, "--filter=status=exited", "--filter=status=created"], env),
+  ]);
+  const [version = "0"] = /^\d+\.\d+/.exec(printed?.[0] ?? "") ?? [];
+  const countsRight = version.localeCompare("28.1", "en", { numeric: true }) >= 0;
+  const together = names.filter((name) => countsRight || stopped?.includes(name));
+  const removeSingly = async (): Promise<void> => {
+    for (const name of names) if (!together.includes(name)) await docker([...remove, name], env);
+  };
+  await Promise.all([removeAll(remove, together, env), removeSingly()]);
+}
+
+/** Docker tries each name, also after a failure. */
+async function removeAll(
+  words: readonly string[],
+  names: readonly string[],
+  env: Env,
+): Promise<void> {
+  if (names.length > 0) await docker([...words, ...names], env);
+}
+
+/** Removes containers, networks, volumes, images and files. Returns what remains. */
 export async function removeProject(project: string, env: Env): Promise<readonly string[]> {
   const isOwn = (name: string): boolean => projectOf(name) === project;
   for (let attempt = 1; ; attempt += 1) {
@@ -85,11 +109,11 @@ export async function removeProject(project: string, env: Env): Promise<readonly
       return [...new Set(left)];
     }
     if (attempt > 1) await sleep(200 * attempt);
-    const [removeContainers, ...removeOthers] = KINDS.map(({ remove }, index) => async () => {
-      for (const name of lists[index]?.filter(isOwn) ?? []) await docker([...remove, name], env);
-    });
-    await removeContainers?.();
-    await Promise.all(removeOthers.map((remove) => remove()));
+    const [containers = [], ...others] = lists.map((names) => names?.filter(isOwn) ?? []);
+    await removeContainers(containers, env);
+    await Promise.all(
+      KINDS.slice(1).map(({ remove }, index) => removeAll(remove, others[index] ?? [], env)),
+    );
   }
 }
 
