@@ -2,6 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { HarnessError } from "../support/errors.ts";
 import { escapeLines } from "../support/input/escape.ts";
+import { MIB } from "../support/input/text-file.ts";
+import type { Resources } from "../support/resources.ts";
 import { attemptWith } from "./command.ts";
 import type { Env } from "./file/deployment.ts";
 
@@ -68,4 +70,16 @@ export async function readEnginePlatform(env: Env): Promise<string | undefined> 
     withinMs: WITHIN_MS.local,
   });
   return /^\w+\/\w+$/.exec(stdout.trim())?.[0];
+}
+
+/** Those of the engine's machine, which may be a VM. Undefined if the engine does not say. */
+export async function readEngineResources(env: Env): Promise<Resources | undefined> {
+  const { stdout } = await attemptWith(env)(
+    ["docker", "info", "--format={{.NCPU}} {{.MemTotal}}"],
+    {
+      withinMs: WITHIN_MS.local,
+    },
+  );
+  const [cores = 0, bytes = 0] = stdout.trim().split(" ").map(Number);
+  return cores > 0 && bytes > 0 ? { cores, memoryMiB: bytes / MIB } : undefined;
 }

@@ -78,6 +78,9 @@ export interface Deployed {
 
 const PROGRESS_EVERY_MS = 8_000;
 
+/** Clusters that start side by side wait for one build of their image. */
+let lastBuild: Promise<unknown> = Promise.resolve();
+
 /** Reports a long wait at intervals. */
 export async function withProgress<Value>(
   what: string,
@@ -185,10 +188,14 @@ async function buildImage(
   { file, image }: { readonly file: string; readonly image: string },
   { onProgress }: ProjectContext,
 ): Promise<void> {
-  // Even a cached build asks the registry for the base image.
-  if (await hasImage(image, project.attempt)) return;
-  onProgress("building the image (a minute or two the first time)");
-  await project.compose(file, "build", CONTROLLER);
+  const build = lastBuild.then(async () => {
+    // Even a cached build asks the registry for the base image.
+    if (await hasImage(image, project.attempt)) return;
+    onProgress("building the image (a minute or two the first time)");
+    await project.compose(file, "build", CONTROLLER);
+  });
+  lastBuild = build.catch(() => undefined);
+  await build;
 }
 
 async function startAlone(

@@ -1,10 +1,11 @@
 /**
  * Runs a list of tasks, each one scenario with one seed. Simulated runs go first, in parallel. Runs
- * of real processes follow, side by side only if each cluster gets CPUs of its own.
+ * of real processes follow, side by side only if each cluster gets CPUs of its own. Clusters in
+ * containers share the engine (container-jobs.ts).
  */
 
 import { setImmediate } from "node:timers/promises";
-import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
+import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
 import { scenarioNameOf } from "../../../harness/record/variation.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
@@ -13,17 +14,22 @@ import type { RunEntry } from "../../../reports/ci/summary.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { OnProgress } from "../../run/session.ts";
+import { Neighbours } from "./container-jobs.ts";
 import { drain, type Jobs, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
 import { processorOf } from "./summary-file.ts";
 import type { Place } from "./types.ts";
+
+type Runner = (task: Task) => Promise<RunOutcome>;
 
 export interface BatchOptions {
   /** Threads for simulated runs. Default: one for each core. */
   readonly jobs?: number | undefined;
   /** The CPUs of each cluster of child processes that runs beside others. Default: one at a time. */
   readonly clusters?: readonly (readonly number[])[];
-  /** Gets the lines that explain a delay, from real runs that go one at a time. */
+  /** How many clusters in containers run at once. Default: 1. */
+  readonly containerJobs?: number;
+  /** Gets the lines that explain a delay, from real runs that this thread drives. */
   readonly onLongWait?: ((line: string) => void) | undefined;
   /** Gets no `outcome` for a run on another machine. */
   readonly onResult: (run: RunEntry, done: number, outcome?: RunOutcome) => void;
@@ -32,14 +38,15 @@ export interface BatchOptions {
 /** After Ctrl-C no task starts, and the result holds the runs that finished or failed. */
 export async function runBatch(
   tasks: readonly Task[],
-  { jobs = defaultJobs(), clusters = [], onLongWait, onResult }: BatchOptions,
+  { jobs = defaultJobs(), clusters = [], containerJobs = 1, onLongWait, onResult }: BatchOptions,
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];
-  const runOn = (list: readonly Task[], pools: readonly Jobs[]): Promise<void> => {
+  const runOn = (list: readonly Task[], pools: readonly Jobs[], atOnce = 1): Promise<void> => {
+    const how = { ...place, onLongWait, containerJobs: atOnce };
     const queue = list.values();
     const take = (): Task | undefined => queue.next().value;
-    return runTasks(take, pools, { ...place, onLongWait }, ({ scenario, seed }, outcome, began) => {
+    return runTasks(take, pools, how, ({ scenario, seed }, outcome, began) => {
       const run = entryOf(scenario.title, scenario.planFor(seed), outcome, began);
       onResult(run, runs.push(run), outcome);
     });
@@ -50,8 +57,10 @@ export async function runBatch(
   const pinned = clusters.map((cpus) => openJobs(1, place, cpus));
   const real = tasks.filter(({ scenario }) => !isSimulated(scenario.bed));
   const pinnable = real.filter(({ scenario }) => canBePinned(scenario));
-  const others = real.filter(({ scenario }) => !canBePinned(scenario));
+  const contained = real.filter(({ scenario }) => usesContainers(scenario.bed));
+  const others = real.filter((task) => !pinnable.includes(task) && !contained.includes(task));
   await runOn(pinnable, pinned);
+  await runOn(contained, [], containerJobs);
   await runOn(others, []);
   return inRunOrder(runs);
 }
@@ -63,15 +72,15 @@ export async function runBatch(
 export async function runTasks(
   take: () => Task | undefined,
   pools: readonly Jobs[],
-  { signal, onLongWait }: Place & Pick<BatchOptions, "onLongWait">,
+  how: Place & Pick<BatchOptions, "onLongWait" | "containerJobs">,
   onOutcome: (task: Task, outcome: RunOutcome, began: number) => void,
 ): Promise<void> {
+  const { signal } = how;
   const runners = pools
     .flatMap((pool) => pool.runners)
     .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
-  const here = (task: Task): Promise<RunOutcome> => runHere(task, onLongWait);
   try {
-    await drain(runners.length === 0 ? [here] : runners, async (runner) => {
+    await drain(runners.length === 0 ? runnersHere(how) : runners, async (runner) => {
       const task = signal.aborted ? undefined : take();
       if (task === undefined) return false;
       const began = performance.now();
@@ -145,12 +154,30 @@ export function longWaitsOf(name: string, progress: BatchOptions["onLongWait"]):
   };
 }
 
+/** A cluster in containers has its own harness, so one thread can drive several. */
+function runnersHere({
+  signal,
+  onLongWait,
+  containerJobs = 1,
+}: Place & Pick<BatchOptions, "onLongWait" | "containerJobs">): readonly Runner[] {
+  if (containerJobs === 1) return [(task) => runHere(task, task.scenario.name, onLongWait)];
+  const neighbours = new Neighbours();
+  const runner: Runner = (task) => {
+    const name = `${task.scenario.name}, seed ${task.seed}`;
+    const onDoubt = (doubt: string, { folder }: RunOutcome): void =>
+      onLongWait?.(`${name} ${doubt} beside other clusters (${folder}); repeating it alone`);
+    return neighbours.run(() => runHere(task, name, onLongWait), signal, onDoubt);
+  };
+  return Array.from({ length: containerJobs }, () => runner);
+}
+
 async function runHere(
   { scenario, seed }: Task,
+  name: string,
   progress: BatchOptions["onLongWait"],
 ): Promise<RunOutcome> {
   const shown = isSimulated(scenario.bed) ? undefined : progress;
-  const outcome = await scenario.run(scenario.planFor(seed), longWaitsOf(scenario.name, shown));
+  const outcome = await scenario.run(scenario.planFor(seed), longWaitsOf(name, shown));
   // A simulated run never yields to the event loop, which has to deliver Ctrl-C.
   await setImmediate();
   return outcome;

@@ -3,7 +3,7 @@
  * fails. The seeds run on this machine, or on the workers of a queue.
  */
 import { sumOfTallies } from "../../../harness/check/fault-tally.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import type { CampaignFailure, CampaignState } from "../../../harness/record/campaign-file.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { failoverMsOf } from "../../../harness/systems/registry.ts";
@@ -18,6 +18,7 @@ import { isRandomOnServer } from "../../run/judge-run.ts";
 import { WIND_DOWN_MS } from "../../run/steps/search.ts";
 import { type Campaign, coveragePointsOf, coverageProblems } from "./campaign.ts";
 import { openCampaign } from "./campaign-request.ts";
+import { containerJobsFor } from "./container-jobs.ts";
 import { openJobs } from "./jobs.ts";
 import { canBePinned, clustersFor, runTasks } from "./run-batch.ts";
 import type { RunFlags } from "./run-request.ts";
@@ -139,12 +140,14 @@ async function runHere(
   let until = Infinity;
   const lastSeedAt = performance.now() + timeLimit - 1.5 * reserveMs;
   const isReal = !isSimulated(scenario.bed);
+  const contained = { jobs, runs: usesContainers(scenario.bed) ? campaign.left() : 0 };
+  const containerJobs = await containerJobsFor([scenario], contained, context);
   const pools = isReal
     ? clustersFor(canBePinned(scenario) ? campaign.left() : 0, jobs, context.progress).map((cpus) =>
         openJobs(1, place, cpus),
       )
     : [openJobs(Math.min(jobs ?? defaultJobs(), campaign.left()), context)];
-  const count = Math.max(1, pools.flatMap(({ runners }) => runners).length);
+  const count = Math.max(containerJobs, pools.flatMap(({ runners }) => runners).length);
   announce(scenario, campaign, `${count} at a time`, context);
   let isStopped = false;
   const take = () => {
@@ -152,16 +155,22 @@ async function runHere(
     until = lastSeedAt;
     return seed === null ? undefined : { scenario: timed, seed };
   };
-  await runTasks(take, pools, place, ({ seed }, outcome, began) => {
-    const failure = campaign.add(seed, outcome, performance.now() - began);
-    if (isReal) context.progress(describeRun(outcome));
-    if (failure !== null) onFailure(failure);
-    isStopped ||= failure !== null && keepGoing === false;
-    if (!isSearch || search.keepGoing) return;
-    if (failure?.verdict === "fail") found.abort();
-    // The set-up is probably wrong, and would break every later seed too.
-    isStopped ||= failure?.verdict === "broken" && campaign.state().done === 1;
-  }).finally(() => campaign.save());
+  const onLongWait = containerJobs > 1 ? context.progress : undefined;
+  await runTasks(
+    take,
+    pools,
+    { ...place, containerJobs, onLongWait },
+    ({ seed }, outcome, began) => {
+      const failure = campaign.add(seed, outcome, performance.now() - began);
+      if (isReal) context.progress(describeRun(outcome));
+      if (failure !== null) onFailure(failure);
+      isStopped ||= failure !== null && keepGoing === false;
+      if (!isSearch || search.keepGoing) return;
+      if (failure?.verdict === "fail") found.abort();
+      // The set-up is probably wrong, and would break every later seed too.
+      isStopped ||= failure?.verdict === "broken" && campaign.state().done === 1;
+    },
+  ).finally(() => campaign.save());
   return count;
 }
 

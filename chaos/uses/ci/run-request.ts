@@ -7,7 +7,12 @@ import { resolve } from "node:path";
 import { roundTripsOf, surveySites } from "../../../harness/bed/ssh/survey.ts";
 import { isComposeGuest } from "../../../harness/guests/compose/read/name.ts";
 import { guestOf, loadGuest } from "../../../harness/guests/registry.ts";
-import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
+import {
+  isSimulated,
+  usesChildProcesses,
+  usesContainers,
+  usesServices,
+} from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { scenarioNameOf } from "../../../harness/record/variation.ts";
 import type { SystemFlags } from "../../../harness/rig/definition.ts";
@@ -315,9 +320,9 @@ function refuseJobs(scenario: ScenarioRuns, { jobs, seeds, timeLimit }: RunFlags
   if (jobs === undefined) return;
   if (seeds === undefined && timeLimit === undefined)
     throw new UsageError("--jobs is for many runs", "Add --seeds, or leave it out.");
-  if (isSimulated(scenario.bed) || jobs === 1) return;
+  if (isSimulated(scenario.bed) || usesContainers(scenario.bed) || jobs === 1) return;
   if (!canBePinned(scenario))
-    throw new UsageError("clusters in containers run one at a time", "Leave --jobs out.");
+    throw new UsageError("the runs of this scenario go one at a time", "Leave --jobs out.");
   const most = Math.max(1, coreSets(jobs).length);
   if (most >= jobs) return;
   throw new UsageError(

@@ -4,6 +4,7 @@
  * `--baseline`.
  */
 import { randomInt } from "node:crypto";
+import { usesContainers } from "../../../harness/record/beds.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";
@@ -12,6 +13,7 @@ import { describeRun } from "../../../reports/text/results.ts";
 import type { RunOptions } from "../../run/run.ts";
 import { compareWithBaseline } from "./baseline.ts";
 import { openCampaign } from "./campaign-request.ts";
+import { containerJobsFor } from "./container-jobs.ts";
 import { describeCells } from "./experiment.ts";
 import { planBatch, type Task } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
@@ -123,7 +125,8 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const isShared = request.isTable && !request.isSingle && runElsewhere === undefined;
   const { named } = request;
   const table = isShared ? await runTable(tasks, { ...context, onResult, named, jobs }) : null;
-  const batch = { jobs, clusters, onResult, onLongWait: context.progress };
+  const containerJobs = runElsewhere === undefined ? await jobsIn(tasks, jobs, context) : 1;
+  const batch = { jobs, clusters, containerJobs, onResult, onLongWait: context.progress };
   const all = table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, batch, context));
   // A queue's workers find out only in the run that a fault does not apply to a Compose service.
   const skipOf = ({ verdict }: RunEntry): Skip | null =>
@@ -145,6 +148,18 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const baseline = await compare(runs, request, context);
   const results = { commit, runs, skipped, problems, baseline, shard };
   return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
+}
+
+async function jobsIn(
+  tasks: readonly Task[],
+  jobs: number | undefined,
+  context: RunContext,
+): Promise<number> {
+  const contained = tasks.map(({ scenario }) => scenario).filter(({ bed }) => usesContainers(bed));
+  const asked = { jobs, runs: contained.length };
+  const count = await containerJobsFor([...new Set(contained)], asked, context);
+  if (count > 1) context.progress(`${count} clusters in containers at a time`);
+  return count;
 }
 
 /** Keeps the cells of an experiment in the order given, also after shards are merged. */
