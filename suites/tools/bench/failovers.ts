@@ -21,7 +21,7 @@ const USAGE = "usage: ";
 /** Makes the command report its own use of the machine, without that of its children. */
 const REPORT_USAGE = `data:text/javascript,process.on("exit", () => console.error("${USAGE}" + JSON.stringify(process.resourceUsage())))`;
 
-interface Cost {
+export interface Cost {
   readonly seconds: number;
   readonly cpuSeconds: number;
   readonly peakMB: number;
@@ -36,7 +36,7 @@ interface Measured {
   readonly recordBytes: number;
 }
 
-async function command(
+export async function command(
   words: readonly string[],
   root: string,
 ): Promise<Cost & { readonly stdout: string }> {
@@ -152,7 +152,7 @@ function aimRows(series: readonly (readonly FailoverView[])[]): readonly Row[] {
 }
 
 /** The seconds from each fault to the next, without its downtime. */
-function overheadsIn(verdict: VerdictDocument): readonly number[] {
+export function overheadsIn(verdict: VerdictDocument): readonly number[] {
   const views = failoverViews(verdict);
   return views.slice(0, -1).map((view, index) => {
     const spanMs = (views[index + 1]?.atMs ?? Number.NaN) - view.atMs;

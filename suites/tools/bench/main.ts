@@ -44,6 +44,13 @@ import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { writeSection } from "./section.ts";
+import {
+  applicationSeries,
+  seriesGrowth,
+  seriesRate,
+  seriesStep,
+  seriesTime,
+} from "./series-pace.ts";
 import { speed, testTime } from "./speed.ts";
 import { stalls } from "./stalls.ts";
 
@@ -105,6 +112,18 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "series-cost": {
     title: "A passing series against the last release, `compose`",
     measure: seriesCost,
+  },
+  "series-growth": { title: "200 failovers of the guest book, `compose`", measure: seriesGrowth },
+  "series-time": { title: "20 failovers of the guest book, `compose`", measure: seriesTime },
+  "series-step": { title: "One failover of a series, `compose`", measure: seriesStep },
+  "series-rate": { title: "Two clusters side by side, `compose`", measure: seriesRate },
+  "series-miniflux": {
+    title: "10 failovers of Miniflux, `compose`",
+    measure: applicationSeries("miniflux"),
+  },
+  "series-gitea": {
+    title: "10 failovers of Gitea, `compose`",
+    measure: applicationSeries("gitea"),
   },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
