@@ -5,6 +5,7 @@
  */
 
 import * as v from "valibot";
+import { within } from "../../harness/bed/process/deadline.ts";
 import type { CustomFault, CustomInjection, FaultScope } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { optionSchemasOf } from "../../harness/servers/adapter/definition.ts";
@@ -169,16 +170,11 @@ async function call<Value>(
   member: string,
   act: () => Promise<Value>,
 ): Promise<Value> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(reject, CALL_WITHIN_MS, new Error(`it took over ${CALL_WITHIN_MS} ms`));
-  });
+  const late = (): Error => new Error(`it took over ${CALL_WITHIN_MS} ms`);
   try {
-    return await Promise.race([act(), late]);
+    return await within(act(), CALL_WITHIN_MS, late);
   } catch (cause: unknown) {
     const message = `the fault ${fault} failed in ${member}(): ${messageOf(cause)}`;
     throw new HarnessError("ADAPTER_FAILED", message, { hint: HINT, cause });
-  } finally {
-    clearTimeout(timer);
   }
 }

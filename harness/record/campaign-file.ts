@@ -3,8 +3,9 @@
  * a scenario, or a profile (a generator of random plans), over many seeds. `marks` counts how often
  * the runs reached each coverage point, a rare branch of the protocol.
  */
-import { readFileSync } from "node:fs";
+
 import * as v from "valibot";
+import { parsedFile } from "../support/read-or-empty.ts";
 
 const count = v.pipe(v.number(), v.minValue(0));
 
@@ -70,11 +71,5 @@ export type CampaignFailure = v.InferOutput<typeof failureSchema>;
 
 /** Null if the file is missing, incomplete or invalid. */
 export function readCampaign(path: string): CampaignState | null {
-  try {
-    const read = v.safeParse(stateSchema, JSON.parse(readFileSync(path, "utf8")));
-    return read.success ? read.output : null;
-  } catch {
-    // Missing or truncated.
-    return null;
-  }
+  return parsedFile(path, stateSchema);
 }

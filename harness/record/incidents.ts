@@ -2,123 +2,98 @@
  * `incidents.json` in the folder of a live cluster. An incident lasts from a failure until the VM
  * replies and is redundant again.
  */
+
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
-import { HarnessError } from "../support/errors.ts";
 import type { CurvePoint } from "./divergence.ts";
 import { readDocument } from "./reader.ts";
 import { RUN_FILES } from "./run-folder.ts";
-import { RECORD_SCHEMA, type Stages } from "./types.ts";
+import { RECORD_SCHEMA } from "./types.ts";
+import { stagesSchema, validated } from "./verdict-file.ts";
 
 export const INCIDENTS_FILE = "incidents.json";
 
-/** The gaps between answered pings, or between acknowledged writes. */
-export interface GapFigures {
-  /** The longest gap at the application's site, or else at the best one. Null: not measured. */
-  readonly downtimeMs: number | null;
-  /** The outage has not ended, or its start was not seen, so clients may have waited longer. */
-  readonly isLowerBound?: boolean;
-  /** The sites of which that is true. `isLowerBound` describes the site of `downtimeMs`. */
-  readonly lowerBoundSites?: readonly string[];
-  /** Empty if no probe measured it. */
-  readonly downtimeBySiteMs: Readonly<Record<string, number>>;
-  /** How far a gap may be from the true one. */
-  readonly resolutionMs: number;
-  /** The number and the sum of the outages at the site of `downtimeMs`. Absent if not measured. */
-  readonly outages?: number;
-  readonly outagesMs?: number;
-}
-
-export interface Incident extends GapFigures {
-  /** The VM, or the name of a system without VMs. */
-  readonly vm: string;
-  /** ISO 8601, in UTC. */
-  readonly startedAt: string;
-  /** In the order in which they began, such as `exit of a`. */
-  readonly causes: readonly string[];
-  /** `interrupted`: the recording stopped before the incident ended. */
-  readonly state: "open" | "over" | "interrupted";
-  /** Part of it was not watched, so its figures are lower bounds. */
-  readonly isPartial: boolean;
-  /** The application's site, to which `downtimeMs` applies. Absent without an application. */
-  readonly site?: string;
-  /** Present if the incident's own gaps are those between acknowledged writes. */
-  readonly pings?: GapFigures;
-  /** The pings could not show whether the guest served, so their figures are lower bounds. */
-  readonly isUnchecked?: boolean;
-  /** Of `downtimeMs`, once it has ended with a takeover. */
-  readonly stages?: Stages;
-  /** The rule that the measured gap broke. The incident then has no gaps and no stages. */
-  readonly brokenRule?: string;
-  /** The VM has one copy by the operator's choice. */
-  readonly isUnprotected?: boolean;
-  /** Null where there are no mirrored disks. */
-  readonly peakBlocks: number | null;
-  /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
-  readonly redundantMs: number | null;
-  /** The number of periods that `redundantMs` adds up. Null: not counted. */
-  readonly redundancyLosses: number | null;
-}
-
-export interface StoredIncident extends Incident {
-  /** Its times count from `startedAt`. */
-  readonly curve: readonly CurvePoint[];
-}
-
-export interface IncidentLog {
-  readonly cluster: string;
-  /** When the file was written, on the clock of the cluster's events. */
-  readonly savedAtUs: number;
-  /** Oldest first. */
-  readonly incidents: readonly StoredIncident[];
-}
-
 const figure = v.nullable(v.number());
+const flag = v.exactOptional(v.boolean());
+const names = v.pipe(v.array(v.string()), v.readonly());
 const byName = v.record(v.string(), v.number());
-const point = v.object({
+
+const point: v.GenericSchema<CurvePoint> = v.object({
   at: v.number(),
   blocks: v.number(),
   peakBlocks: v.number(),
   sides: v.exactOptional(byName),
   recoveryBlocks: v.exactOptional(v.number()),
 });
+
+/** The gaps between answered pings, or between acknowledged writes. */
 const gapFigures = v.object({
+  /** The longest gap at the application's site, or else at the best one. Null: not measured. */
   downtimeMs: figure,
-  isLowerBound: v.exactOptional(v.boolean()),
-  lowerBoundSites: v.exactOptional(v.array(v.string())),
+  /** The outage has not ended, or its start was not seen, so clients may have waited longer. */
+  isLowerBound: flag,
+  /** The sites of which that is true. `isLowerBound` describes the site of `downtimeMs`. */
+  lowerBoundSites: v.exactOptional(names),
+  /** Empty if no probe measured it. */
   downtimeBySiteMs: byName,
+  /** How far a gap may be from the true one. */
   resolutionMs: v.number(),
+  /** The number and the sum of the outages at the site of `downtimeMs`. Absent if not measured. */
   outages: v.exactOptional(v.number()),
   outagesMs: v.exactOptional(v.number()),
 });
-const stages = v.objectWithRest(
-  { detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure },
-  figure,
-);
+
 const incident = v.object({
+  /** The VM, or the name of a system without VMs. */
   vm: v.string(),
+  /** In UTC. */
   startedAt: v.pipe(v.string(), v.isoTimestamp()),
-  causes: v.array(v.string()),
+  /** In the order in which they began, such as `exit of a`. */
+  causes: names,
+  /** `interrupted`: the recording stopped before the incident ended. */
   state: v.picklist(["open", "over", "interrupted"]),
+  /** Part of it was not watched, so its figures are lower bounds. */
   isPartial: v.boolean(),
   ...gapFigures.entries,
+  /** The application's site, to which `downtimeMs` applies. Absent without an application. */
   site: v.exactOptional(v.string()),
+  /** Present if the incident's own gaps are those between acknowledged writes. */
   pings: v.exactOptional(gapFigures),
-  isUnchecked: v.exactOptional(v.boolean()),
-  stages: v.exactOptional(stages),
+  /** The pings could not show whether the guest served, so their figures are lower bounds. */
+  isUnchecked: flag,
+  /** Of `downtimeMs`, once it has ended with a takeover. */
+  stages: v.exactOptional(stagesSchema),
+  /** The rule that the measured gap broke. The incident then has no gaps and no stages. */
   brokenRule: v.exactOptional(v.string()),
-  isUnprotected: v.exactOptional(v.boolean()),
+  /** The VM has one copy by the operator's choice. */
+  isUnprotected: flag,
+  /** Null where there are no mirrored disks. */
   peakBlocks: figure,
+  /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
   redundantMs: figure,
+  /** The number of periods that `redundantMs` adds up. Null: not counted. */
   redundancyLosses: v.optional(figure, null),
-  curve: v.array(point),
 });
+
+const storedIncident = v.object({
+  ...incident.entries,
+  /** Its times count from `startedAt`. */
+  curve: v.pipe(v.array(point), v.readonly()),
+});
+
 const logSchema = v.object({
   cluster: v.string(),
+  /** When the file was written, on the clock of the cluster's events. */
   savedAtUs: v.number(),
-  incidents: v.array(incident),
+  /** Oldest first. */
+  incidents: v.pipe(v.array(storedIncident), v.readonly()),
 });
+
+export type GapFigures = Readonly<v.InferOutput<typeof gapFigures>>;
+export type Incident = Readonly<v.InferOutput<typeof incident>>;
+export type StoredIncident = Readonly<v.InferOutput<typeof storedIncident>>;
+export type IncidentLog = Readonly<v.InferOutput<typeof logSchema>>;
 
 /** A run that kept its cluster has incidents too, but it has a verdict. */
 export function isLiveFolder(folder: string): boolean {
@@ -128,12 +103,7 @@ export function isLiveFolder(folder: string): boolean {
 /** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
 export function readIncidents(folder: string): IncidentLog {
   const path = join(folder, INCIDENTS_FILE);
-  const parsed = v.safeParse(logSchema, readDocument(path), { abortEarly: true });
-  if (parsed.success) return parsed.output;
-  const field = v.getDotPath(parsed.issues[0]);
-  throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {
-    hint: "Compare the file with docs/reference/cluster.md.",
-  });
+  return validated(logSchema, readDocument(path), path, "docs/reference/cluster.md");
 }
 
 /** Replaces the file atomically, since a report may read it at any time. */

@@ -1,5 +1,5 @@
 /** Finds Faultline's commit and describes the machine, for the files that a run writes. */
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { cpus, loadavg, release } from "node:os";
 import { join } from "node:path";
@@ -24,20 +24,18 @@ export function commitOf(packageRoot: string): string {
 
 /** Ends in `-dirty` if there are uncommitted changes. Null outside a checkout. */
 export function checkedOutCommit(packageRoot: string): string | null {
-  try {
-    const git = (...args: readonly string[]): string =>
-      execFileSync("git", ["-C", packageRoot, ...args], {
-        encoding: "utf8",
-        stdio: ["ignore", "pipe", "ignore"],
-      }).trim();
-    // A package installed inside another repository must not report that repository's commit.
-    if (git("rev-parse", "--show-toplevel") !== realpathSync(packageRoot)) return null;
-    const isDirty = git("status", "--porcelain", "--untracked-files=no") !== "";
-    return `${git("rev-parse", "HEAD")}${isDirty ? "-dirty" : ""}`;
-  } catch {
-    // No git, or no repository.
-    return null;
-  }
+  const git = (...args: readonly string[]): string => gitOutput(packageRoot, args);
+  // A package installed inside another repository must not report that repository's commit.
+  const top = git("rev-parse", "--show-toplevel");
+  const head = top !== "" && top === realpathSync(packageRoot) ? git("rev-parse", "HEAD") : "";
+  if (head === "") return null;
+  return git("status", "--porcelain", "--untracked-files=no") === "" ? head : `${head}-dirty`;
+}
+
+/** Empty if the command fails, as without git or outside a repository. */
+export function gitOutput(cwd: string, args: readonly string[]): string {
+  const { status, stdout } = spawnSync("git", args, { cwd, encoding: "utf8" });
+  return status === 0 ? stdout.trim() : "";
 }
 
 export function factsOfMachine(): Readonly<Record<string, unknown>> {

@@ -1,8 +1,10 @@
 /** The commit and branch of the user's project, which place a run in the project's history. */
-import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
+import { parsedFile } from "../support/read-or-empty.ts";
+import { gitOutput } from "./origin.ts";
 import { readDocument } from "./reader.ts";
 import { RUN_FILES } from "./run-folder.ts";
 import { writeDocument } from "./writer.ts";
@@ -25,11 +27,13 @@ const CI_VARIABLES = {
   branch: ["GITHUB_HEAD_REF", "GITHUB_REF_NAME", "CI_COMMIT_REF_NAME", "BRANCH_NAME"],
 } as const;
 
+const STATUS = ["--no-optional-locks", "status", "--porcelain=v2", "--branch", "-uno"];
+
 /** By folder. A command's runs belong to one commit, even if the user commits meanwhile. */
 const statuses = new Map<string, string>();
 
 export function revisionOf({ cwd, env }: Place): Revision {
-  const status = statuses.get(cwd) ?? gitStatus(cwd);
+  const status = statuses.get(cwd) ?? gitOutput(cwd, STATUS);
   statuses.set(cwd, status);
   const fromCi = (names: readonly string[]): string | null =>
     names.map((name) => env[name]).find(Boolean) ?? null;
@@ -49,13 +53,9 @@ const eventSchema = v.object({ pull_request: v.object({ head: v.object({ sha: v.
 /** For a pull request, GitHub checks out a merge commit of its own, which the user has never seen. */
 function pullRequestHead(env: Place["env"]): string | null {
   if (env["GITHUB_EVENT_NAME"] !== "pull_request") return null;
-  try {
-    const event: unknown = JSON.parse(readFileSync(env["GITHUB_EVENT_PATH"] ?? "", "utf8"));
-    return v.parse(eventSchema, event).pull_request.head.sha;
-  } catch {
-    // A container may have the job's variables without that file.
-    return null;
-  }
+  // A container may have the job's variables without that file.
+  const event = parsedFile(env["GITHUB_EVENT_PATH"] ?? "", eventSchema);
+  return event?.pull_request.head.sha ?? null;
 }
 
 /** Completes a record from a container or a queue's worker, which cannot see the project. */
@@ -63,18 +63,4 @@ export function recordRevision(folder: string, place: Place): void {
   const path = join(folder, RUN_FILES.environment);
   if (!existsSync(path)) return;
   writeDocument(path, { ...readDocument(path), project: revisionOf(place) }, false);
-}
-
-function gitStatus(cwd: string): string {
-  const args = ["--no-optional-locks", "status", "--porcelain=v2", "--branch", "-uno"];
-  try {
-    return execFileSync("git", args, {
-      cwd,
-      encoding: "utf8",
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-  } catch {
-    // No git, or no repository.
-    return "";
-  }
 }

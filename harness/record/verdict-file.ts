@@ -5,7 +5,7 @@ import { CHECK_CODES } from "./check-codes.ts";
 import { CONCERNS, EXCUSES } from "./excuse.ts";
 import { readVerdictFields } from "./reader.ts";
 import { storySchema } from "./story.ts";
-import { GATE_NAMES, type VerdictDocument } from "./types.ts";
+import { GATE_NAMES, type Stages, type VerdictDocument } from "./types.ts";
 import { variationSchema } from "./variation.ts";
 
 const text = v.string();
@@ -45,6 +45,11 @@ const gate = v.object({
   why: text,
 });
 
+export const stagesSchema: v.GenericSchema<Stages> = v.objectWithRest(
+  { detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure },
+  figure,
+);
+
 const recovery = v.looseObject({
   fault: text,
   target: text,
@@ -55,10 +60,7 @@ const recovery = v.looseObject({
   resolutionMs: figure,
   silentMs: v.exactOptional(number),
   brokenRule: v.exactOptional(text),
-  stages: v.objectWithRest(
-    { detectMs: figure, arbitrateMs: figure, startMs: figure, serveMs: figure },
-    figure,
-  ),
+  stages: stagesSchema,
   redundantMs: figure,
   redundancyLosses: figure,
   isPreElected: v.exactOptional(v.literal(true)),
@@ -226,10 +228,18 @@ export const verdictSchema = v.looseObject({
 
 /** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
 export function readVerdict(path: string): VerdictDocument {
-  const parsed = v.safeParse(verdictSchema, readVerdictFields(path), { abortEarly: true });
+  return validated(verdictSchema, readVerdictFields(path), path, "docs/reference/record.md");
+}
+
+/** @param page describes the file's format */
+export function validated<Output>(
+  schema: v.GenericSchema<unknown, Output>,
+  document: unknown,
+  path: string,
+  page: string,
+): Output {
+  const parsed = v.safeParse(schema, document, { abortEarly: true });
   if (parsed.success) return parsed.output;
-  const field = v.getDotPath(parsed.issues[0]);
-  throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {
-    hint: "Compare the file with docs/reference/record.md.",
-  });
+  const why = `${path}: "${v.getDotPath(parsed.issues[0])}" is missing or invalid`;
+  throw new HarnessError("BAD_RECORD", why, { hint: `Compare the file with ${page}.` });
 }

@@ -2,9 +2,10 @@
  * Samples how busy this machine is, from the kernel's counters and this process's timers. Call
  * `watchMachine` around a period. starvation.ts says what its reading means for a result.
  */
-import { readFileSync } from "node:fs";
+
 import { cpus } from "node:os";
 import { ownCpuTicks } from "./own-cpu.ts";
+import { readOrEmpty } from "./read-or-empty.ts";
 
 /** Each share is of the time that was wanted and not given, from 0 to 1. */
 export interface MachineReading {
@@ -39,12 +40,8 @@ const RATIO_MIN_MS = 1_000;
 
 /** The numbers of a file's first line. Empty where there is no such file, as on macOS. */
 function numbersIn(path: string): readonly number[] {
-  try {
-    const [line = ""] = readFileSync(path, "latin1").split("\n", 1);
-    return (line.match(/\d+/g) ?? []).map(Number);
-  } catch {
-    return [];
-  }
+  const [line = ""] = readOrEmpty(path).split("\n", 1);
+  return (line.match(/\d+/g) ?? []).map(Number);
 }
 
 /** Node reports neither steal nor the idle time that Linux books as waiting for I/O. */

@@ -2,7 +2,9 @@
  * Reads the CPU time of this process and its descendants from /proc. `machine.ts` uses it to tell
  * the test's own work from other work on the machine.
  */
-import { readdirSync, readFileSync } from "node:fs";
+
+import { readdirSync } from "node:fs";
+import { readOrEmpty } from "./read-or-empty.ts";
 
 /** Positions in /proc/<pid>/stat after the command's name. The times include ended children. */
 const FIELDS = { parent: 1, firstTime: 11, afterTimes: 15 } as const;
@@ -25,14 +27,11 @@ export function ownCpuTicks(): number {
 }
 
 function readProcess(pid: string): readonly Process[] {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, "latin1");
-    const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    const times = fields.slice(FIELDS.firstTime, FIELDS.afterTimes);
-    const ticks = times.reduce((sum, time) => sum + Number(time), 0);
-    return [{ pid: Number(pid), parent: Number(fields[FIELDS.parent]), ticks }];
-  } catch {
-    // The process has exited since /proc was listed.
-    return [];
-  }
+  const text = readOrEmpty(`/proc/${pid}/stat`);
+  // The process has exited since /proc was listed.
+  if (text === "") return [];
+  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  const times = fields.slice(FIELDS.firstTime, FIELDS.afterTimes);
+  const ticks = times.reduce((sum, time) => sum + Number(time), 0);
+  return [{ pid: Number(pid), parent: Number(fields[FIELDS.parent]), ticks }];
 }

@@ -4,7 +4,9 @@
  *
  * A flush does not wait. The host keeps the writes before it ahead of those after it.
  */
+
 import { sumOfBlock } from "../core/block-sum.ts";
+import { runsOf } from "../core/disk/read-blocks.ts";
 import { type CopyDevice, type CopyTask, DR_VOLUME, type Needed } from "../core/dr/copy.ts";
 import { invariant } from "../core/invariant.ts";
 import type { GuestWrite } from "../core/machine/entry.ts";
@@ -90,7 +92,7 @@ export class SiteDisk implements CopyDevice {
     yield () => this.#pendingReads === 0;
   }
 
-  #read(volume: number, { first, count }: Run): void {
+  #read(volume: number, { first, count }: { first: Lba; count: number }): void {
     this.#pendingReads += 1;
     this.#options.openVolume(volume).read(first, count, (bytes) => {
       for (let index = 0; index < count; index += 1) {
@@ -119,19 +121,4 @@ export class SiteDisk implements CopyDevice {
   #blocksOf(volume: number): Map<Lba, Uint8Array> {
     return volume === DR_VOLUME ? this.#journal : this.#guest;
   }
-}
-
-interface Run {
-  readonly first: Lba;
-  count: number;
-}
-
-function runsOf(lbas: readonly Lba[]): readonly Run[] {
-  const runs: Run[] = [];
-  for (const lba of lbas) {
-    const last = runs.at(-1);
-    if (last !== undefined && lba === last.first + last.count) last.count += 1;
-    else runs.push({ first: lba, count: 1 });
-  }
-  return runs;
 }

@@ -57,11 +57,6 @@ interface Mark {
   readonly label: string;
 }
 
-interface Frame {
-  readonly xMax: number;
-  readonly yMax: number;
-}
-
 /** A standalone SVG file. */
 export function renderChart(findings: Findings): string {
   const plots = findings.objectives.map((objective) =>
@@ -141,7 +136,7 @@ export function panel(of: Panel): Plot.PlotOptions {
           ...axis,
         },
       ),
-      guides(of, { xMax, yMax }),
+      guides(of, xMax),
       of.findings.curves.flatMap(endsOf).map((end) => lineMarks(of, end)),
       of.findings.curves.map((curve) => failoverMarks(of, curve)),
       limitMarks(of, xMax),
@@ -175,7 +170,7 @@ function outline({ background }: Palette): Plot.TextOptions {
   return { stroke: background, strokeWidth: 4 };
 }
 
-function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame): Plot.Markish {
+function guides({ findings: { sweep }, objective, colours }: Panel, xMax: number): Plot.Markish {
   const { metric, bound, text } = objective;
   const { guide, objective: red } = colours;
   const asked = askedRtt(sweep);
@@ -204,8 +199,8 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
           Plot.text([`your ${describeAsGiven(asked, sweep)}`], {
             x: asked,
             frameAnchor: "top",
-            textAnchor: asked > frame.xMax / 2 ? "end" : "start",
-            dx: asked > frame.xMax / 2 ? -5 : 5,
+            textAnchor: asked > xMax / 2 ? "end" : "start",
+            dx: asked > xMax / 2 ? -5 : 5,
             dy: 6,
             fill: "currentColor",
             fontWeight: "bold",
@@ -215,7 +210,7 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
     Plot.ruleY([0]),
     Plot.ruleY([bound], { stroke: red }),
     Plot.text([text], { y: bound, ...label, ...outline(colours) }),
-    hasFloor(metric) ? Plot.areaY([0, frame.xMax], floor) : null,
+    hasFloor(metric) ? Plot.areaY([0, xMax], floor) : null,
   ];
 }
 

@@ -4,9 +4,7 @@ import type { Findings } from "./curves.ts";
 import { endsOf } from "./flush-range.ts";
 import { describeRecording, type LoadSummary } from "./load.ts";
 import { isProbeLoad, type Sweep } from "./sweep.ts";
-import { describeBytes } from "./units.ts";
-
-const short = (value: number): number => Number(value.toFixed(value < 99.95 ? 1 : 0));
+import { describeBytes, tenths } from "./units.ts";
 
 /** A load in bytes can be asked about without an objective. */
 export function describeGoals(objectives: readonly string[]): string {
@@ -36,7 +34,7 @@ function describeRequests(
   const pace =
     rate === undefined
       ? `${unit} of ${clients === 1 ? "one client" : `${clients} clients`} without pauses`
-      : `${short(rate)} ${unit} a second`;
+      : `${tenths(rate)} ${unit} a second`;
   const isSized =
     bytes !== undefined ||
     assumptions.some(({ flag, isDefault }) => flag === "--value-bytes" && !isDefault);
@@ -70,7 +68,7 @@ export function describeNeeds({
   const rows =
     spread === undefined || spread.rows < 2
       ? []
-      : [`${short(spread.commitsPerSecond)} commits/s spread over ${spread.rows}+ rows`];
+      : [`${tenths(spread.commitsPerSecond)} commits/s spread over ${spread.rows}+ rows`];
   if (isDatabase !== true) return rows.length === 0 ? "" : `A yes needs ${rows.join("")}.`;
   return `A yes needs ${[...rows, "one flush a commit"].join(", and ")}.`;
 }

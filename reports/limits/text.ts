@@ -6,7 +6,7 @@
 import { stripVTControlCharacters } from "node:util";
 import type { Fact } from "../model/fact.ts";
 import { plainText } from "../support/escape.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
+import { aligned, heightOf, painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";
 import { assumptionsOf, describeAssumption, describeDefaults } from "./assumptions.ts";
 import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
@@ -110,8 +110,12 @@ export function renderLimits(
     ...facts.map((_, index) => ({ facts: facts.slice(0, -1 - index) })),
   ];
   const answer = renderAnswer(findings, screen);
-  for (const cut of cuts)
-    if (heightOf(answer + render(), screen) > SCREEN_LINES) shown = { ...shown, ...cut };
+  for (const cut of cuts) {
+    const lines = stripVTControlCharacters(answer + render())
+      .trimEnd()
+      .split("\n");
+    if (heightOf(lines, screen.width) > SCREEN_LINES) shown = { ...shown, ...cut };
+  }
   return render();
 }
 
@@ -127,11 +131,6 @@ function leadOf(findings: Findings): readonly string[] {
   ].filter(Boolean);
 }
 
-function heightOf(text: string, { width }: Screen): number {
-  const lines = stripVTControlCharacters(text).trimEnd().split("\n");
-  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / width)), 0);
-}
-
 /** One paragraph if all levels have the same, and otherwise one for each. */
 function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string): readonly string[] {
   const [only = "", other] = new Set(curves.map(textOf));
@@ -141,19 +140,7 @@ function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string):
   );
 }
 
-function partsOf(parts: readonly (readonly string[])[]): string {
-  const rows = parts.map((row) => row.map(plainText));
-  const widthOf = (column: number): number =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0));
-  return rows
-    .map((row) =>
-      row
-        .map((cell, column) => cell.padEnd(widthOf(column)))
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
-}
+const partsOf = (parts: readonly (readonly string[])[]): string => aligned(parts).join("\n");
 
 function factsOf(facts: readonly Fact[], screen: Screen): string {
   return labelled(

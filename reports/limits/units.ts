@@ -1,7 +1,7 @@
 /** Times, sizes and rates as a planner reads them, to at most three digits. */
 
 const short = (value: number): number => Number(value.toPrecision(3));
-const tenths = (value: number): number => Number(value.toFixed(value < 99.95 ? 1 : 0));
+export const tenths = (value: number): number => Number(value.toFixed(value < 99.95 ? 1 : 0));
 
 const HOUR_MS = 3_600_000;
 

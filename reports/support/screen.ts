@@ -1,5 +1,7 @@
 /** Terminal output helpers: the properties of an output stream, colours and word wrapping. */
+
 import { styleText } from "node:util";
+import { plainText } from "./escape.ts";
 
 /** The properties of an output stream. Tests pass their own. */
 export interface Screen {
@@ -59,4 +61,30 @@ export function wrapMessage(
     return [...lines, current].join("\n");
   };
   return text.replace(/^.+$/gm, (line) => (line.length > messageWidth ? wrapLine(line) : line));
+}
+
+/** The width of each column of a table. */
+export function widthsOf(rows: readonly (readonly string[])[]): readonly number[] {
+  const count = Math.max(0, ...rows.map(({ length }) => length));
+  return Array.from({ length: count }, (_, column) =>
+    Math.max(...rows.map((row) => row[column]?.length ?? 0)),
+  );
+}
+
+/** The lines of a table of users' text, with its columns aligned left. */
+export function aligned(table: readonly (readonly string[])[]): readonly string[] {
+  const rows = table.map((row) => row.map(plainText));
+  const widths = widthsOf(rows);
+  const padded = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)));
+  return padded.map((row) => row.join("  ").trimEnd());
+}
+
+/** The blocks that have lines, with an empty line between them. */
+export function paragraphs(blocks: readonly (readonly string[])[]): string {
+  return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
+}
+
+/** How many rows of a terminal these lines take. */
+export function heightOf(lines: readonly string[], width: number): number {
+  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / width)), 0);
 }

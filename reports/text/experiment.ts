@@ -11,7 +11,7 @@ import {
 } from "../model/experiment.ts";
 import { sum } from "../model/lists.ts";
 import { plainText } from "../support/escape.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
+import { painter, type Screen, widthsOf, wrap } from "../support/screen.ts";
 import { COLOURS } from "./verdict.ts";
 
 type Row = readonly string[];
@@ -66,12 +66,6 @@ function tableLines(experiment: Experiment, shown: readonly Figure[], screen: Sc
 }
 
 const withoutSeparators = (text: string): string => text.replaceAll(",", "");
-
-function widthsOf(rows: readonly Row[]): readonly number[] {
-  return (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0)),
-  );
-}
 
 /** Two rows of headings, then the cells. */
 function rowsOf(

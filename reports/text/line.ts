@@ -6,7 +6,7 @@ import { type Fact, factText } from "../model/fact.ts";
 import { mayExplainFailure } from "../model/routine.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { plainLines, plainText } from "../support/escape.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
+import { painter, paragraphs, type Screen, wrap } from "../support/screen.ts";
 import { failureFigures } from "./failure-figures.ts";
 import { quoteLines } from "./quotes.ts";
 import { storyBlock } from "./stories.ts";
@@ -153,9 +153,4 @@ function rows(facts: readonly Fact[], screen: Screen): Lines {
 function wrapFigures(text: string, width: number): Lines {
   const glued = text.replace(/(?<=\d) (?=m?s\b|%)/g, "\0");
   return wrap(glued, width).map((line) => line.replaceAll("\0", " "));
-}
-
-function paragraphs(blocks: readonly Lines[]): string {
-  const texts = blocks.filter((lines) => lines.length > 0).map((lines) => lines.join("\n"));
-  return `${texts.join("\n\n")}\n`;
 }

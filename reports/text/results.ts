@@ -22,7 +22,7 @@ import { sum } from "../model/lists.ts";
 import { type QuoteView, quoteViews } from "../model/quotes.ts";
 import type { ServiceTable } from "../model/service-table.ts";
 import { plainLines, plainText } from "../support/escape.ts";
-import { painter, type Screen, wrap } from "../support/screen.ts";
+import { painter, paragraphs, type Screen, widthsOf, wrap } from "../support/screen.ts";
 import { experimentBlocks } from "./experiment.ts";
 import { commandRow } from "./line.ts";
 import { quoteLines } from "./quotes.ts";
@@ -155,17 +155,10 @@ export function describeRun({ verdict: document }: Pick<RunEntry, "verdict">): s
   return plainText(`${scenario} seed ${seed}: ${verdict}${detail === null ? "" : `, ${detail}`}`);
 }
 
-function paragraphs(blocks: readonly (readonly string[])[]): string {
-  return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
-}
-
 /** The figures of a name that is too long for the screen go on the next line. */
 function tableLines(table: readonly (readonly string[])[], screen: Screen): readonly string[] {
   const rows = table.map((row) => row.map(plainText));
-  const [header = []] = rows;
-  const widths = header.map((_, column) =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0)),
-  );
+  const widths = widthsOf(rows);
   const [statusWidth = 0, longestName = 0] = widths;
   const spare = screen.width - sum(widths) - 2 * (widths.length - 1);
   const nameWidth = Math.max(0, longestName + Math.min(0, spare));

@@ -3,7 +3,7 @@
  * one that `faultline up` keeps running in another process.
  */
 import { resolve } from "node:path";
-import { pause } from "../../../harness/bed/process/deadline.ts";
+import { pause, poll } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
@@ -33,8 +33,7 @@ export async function connect(options: ClusterOptions, shell: Shell): Promise<Cl
   const isStarting = (): boolean =>
     placeOf(options, shell).isInCompose === true && readClusters(clusterFolder(out)).length === 0;
   if (isStarting()) shell.err("waiting for the controller to start\n");
-  const deadline = performance.now() + CONTROLLER_WITHIN_MS;
-  while (isStarting() && performance.now() < deadline && !shell.signal.aborted) await pause(100);
+  await poll(() => !isStarting() || shell.signal.aborted, CONTROLLER_WITHIN_MS, 100);
   return new ClusterClient(out, options.cluster);
 }
 

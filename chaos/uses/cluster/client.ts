@@ -5,7 +5,7 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
-import { pause } from "../../../harness/bed/process/deadline.ts";
+import { pause, poll } from "../../../harness/bed/process/deadline.ts";
 import { fetchText } from "../../../harness/bed/process/fetch-text.ts";
 import { decodeError, HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -44,30 +44,22 @@ export class ClusterClient {
   async down(): Promise<void> {
     const { name, pid } = this.file;
     await this.ask("down", {});
-    const deadline = performance.now() + GONE_WITHIN_MS;
-    while (readClusters(this.#folder).some((cluster) => cluster.pid === pid)) {
-      if (performance.now() > deadline) {
-        const message = `cluster ${name} did not stop within ${GONE_WITHIN_MS} ms`;
-        const hint = `Kill process ${pid}; the cluster's other processes exit with it.`;
-        throw new HarnessError("LEFTOVERS", message, { hint });
-      }
-      await pause(GONE_POLL_MS);
-    }
+    const isGone = (): boolean => readClusters(this.#folder).every((it) => it.pid !== pid);
+    if (await poll(isGone, GONE_WITHIN_MS, GONE_POLL_MS)) return;
+    const message = `cluster ${name} did not stop within ${GONE_WITHIN_MS} ms`;
+    const hint = `Kill process ${pid}; the cluster's other processes exit with it.`;
+    throw new HarnessError("LEFTOVERS", message, { hint });
   }
 
   /** Waits until the cluster has stopped and started again. It then needs a new client. */
   async untilRestarted(signal: AbortSignal): Promise<void> {
     const { name, pid, secret } = this.file;
-    const deadline = performance.now() + RESTARTED_WITHIN_MS;
     const isBack = (cluster: ClusterFile): boolean =>
       cluster.pid === pid && cluster.secret !== secret;
-    while (!signal.aborted && !readClusters(this.#folder).some(isBack)) {
-      if (performance.now() > deadline) {
-        const message = `cluster ${name} did not come back`;
-        throw new HarnessError("CLUSTER_LOST", message, { hint: LOST_HINT });
-      }
-      await pause(GONE_POLL_MS);
-    }
+    const isOver = (): boolean => signal.aborted || readClusters(this.#folder).some(isBack);
+    if (await poll(isOver, RESTARTED_WITHIN_MS, GONE_POLL_MS)) return;
+    const message = `cluster ${name} did not come back`;
+    throw new HarnessError("CLUSTER_LOST", message, { hint: LOST_HINT });
   }
 
   /** Yields a process's log. With `followUntil`, yields its tail and then new text as it comes. */

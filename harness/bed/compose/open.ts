@@ -11,7 +11,7 @@ import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type BedSetup, type Launcher, RealBed } from "../local/real-bed.ts";
-import { pause } from "../process/deadline.ts";
+import { pause, poll } from "../process/deadline.ts";
 import { startTimeoutIn } from "../process/start-timeout.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import { createProxyLinks, readProxyVersion } from "../proxy/proxy-links.ts";
@@ -72,7 +72,7 @@ async function bringUp(
   await launcher.prepare?.();
   await startLinks(bed, isKept, readyMs);
   const areUp = (): boolean => [...agents.values()].every((agent) => agent.isUp());
-  await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : readyMs);
+  await poll(areUp, isKept ? CONTAINERS_WITHIN_MS : readyMs, POLL_MS);
   await Promise.all(
     [...agents].map(async ([name, agent]) => {
       if (isKept) agent.onUp = () => void launcher.restart(name);
@@ -90,7 +90,7 @@ async function startLinks(bed: RealBed, isKept: boolean, readyMs: number): Promi
   const url = `http://${PROXY_API.address}:${PROXY_API.port}`;
   const links = createProxyLinks(url);
   const ready = async (): Promise<string> => `toxiproxy ${await readProxyVersion(url)}`;
-  await poll(() => ready().then(Boolean, () => false), readyMs);
+  await poll(() => ready().then(Boolean, () => false), readyMs, POLL_MS);
   bed.proxy = await ready();
   // Toxiproxy is on every network, and has an address on each.
   await links.takeOver(
@@ -151,15 +151,4 @@ function agentSupervisor(agents: Agents, isKept: boolean): Supervisor {
       return [];
     },
   };
-}
-
-async function poll(
-  isDone: () => boolean | Promise<boolean>,
-  withinMs: number,
-  everyMs = POLL_MS,
-): Promise<boolean> {
-  for (const end = performance.now() + withinMs; performance.now() < end; await pause(everyMs)) {
-    if (await isDone()) return true;
-  }
-  return false;
 }

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { makeFolder } from "../../record/make-folder.ts";
 import { spawnChild } from "../process/child.ts";
-import { pause } from "../process/deadline.ts";
+import { poll } from "../process/deadline.ts";
 import { isPaused, standStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
@@ -105,8 +105,7 @@ function localSupervisor(number: ClusterNumber, env: LocalSetup["env"]): Supervi
     async release() {
       // The kernel ends the processes of a native guest (a program such as PostgreSQL that a host
       // runs) just after that host.
-      const end = performance.now() + RELEASE_MS;
-      while ((await number.listening()).length > 0 && performance.now() < end) await pause(POLL_MS);
+      await poll(async () => (await number.listening()).length === 0, RELEASE_MS, POLL_MS);
       const left = await number.listening();
       await number.release();
       return left.map((endpoint) => `port ${endpoint}`);

@@ -1,3 +1,5 @@
+import { setTimeout as pause } from "node:timers/promises";
+
 /**
  * Waits at most `withinMs` for `work`. On a timeout the work continues, and a later failure is
  * ignored.
@@ -19,5 +21,15 @@ export async function within<Value>(
   }
 }
 
-/** Resolves after `spanMs`. Used to poll state that has no change notification. */
-export { setTimeout as pause } from "node:timers/promises";
+/** Polls state that has no change notification. False if it is not reached within `withinMs`. */
+export async function poll(
+  isDone: () => boolean | Promise<boolean>,
+  withinMs: number,
+  everyMs: number,
+): Promise<boolean> {
+  for (const end = performance.now() + withinMs; !(await isDone()); await pause(everyMs))
+    if (performance.now() > end) return false;
+  return true;
+}
+
+export { pause };

@@ -9,7 +9,7 @@
 
 import { HarnessError } from "../../support/errors.ts";
 import { type Child, spawnChild, waitForEnd } from "./child.ts";
-import { pause } from "./deadline.ts";
+import { poll } from "./deadline.ts";
 import { isStopped } from "./is-stopped.ts";
 
 const SCRIPT = `while read -r word; do [ "$word" = go ] && exit 0; done
@@ -67,16 +67,13 @@ export async function standStill(
     release();
     if (!(await waitForEnd(watcher, WATCHER_DEADLINE_MS))) watcher.kill();
   };
-  const deadline = performance.now() + STAND_DEADLINE_MS;
-  while (child.exit() === null && !isStopped(child.pid)) {
-    if (performance.now() > deadline) {
-      await end();
-      const message = `${child.name} (${child.pid}) runs ${STAND_DEADLINE_MS} ms after SIGSTOP`;
-      throw new HarnessError("PROCESS_NOT_READY", message, {
-        hint: "Faults that stop a process read its state from /proc on Linux, and from /bin/ps elsewhere.",
-      });
-    }
-    await pause(STAND_POLL_MS);
+  const hasStopped = (): boolean => child.exit() !== null || isStopped(child.pid);
+  if (!(await poll(hasStopped, STAND_DEADLINE_MS, STAND_POLL_MS))) {
+    await end();
+    const message = `${child.name} (${child.pid}) runs ${STAND_DEADLINE_MS} ms after SIGSTOP`;
+    throw new HarnessError("PROCESS_NOT_READY", message, {
+      hint: "Faults that stop a process read its state from /proc on Linux, and from /bin/ps elsewhere.",
+    });
   }
   stopped.add(child);
   return { end };

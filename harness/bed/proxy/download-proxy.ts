@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { join } from "node:path";
 import { execa } from "execa";
 import { messageOf } from "../../support/errors.ts";
-import { PROXY_VERSION } from "./install-proxy.ts";
+import { type InstallOptions, PROXY_VERSION } from "./install-proxy.ts";
 
 /** SHA-256 of each archive of the pinned release, by platform and architecture of Node. */
 const SHA256: Readonly<Record<string, string>> = {
@@ -23,14 +23,9 @@ const ANSWER_WITHIN_MS = 3_000;
 const ARRIVED_WITHIN_MS = 60_000;
 const UNPACKED_WITHIN_MS = 20_000;
 
-export interface DownloadOptions {
-  /** Folder of this release in the cache; made if missing. */
-  readonly folder: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly onProgress: (line: string) => void;
+export interface DownloadOptions extends Omit<InstallOptions, "go"> {
   /** Default: those of the upstream project. */
   readonly releases?: string | undefined;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**

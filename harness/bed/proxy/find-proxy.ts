@@ -55,18 +55,13 @@ export async function obtainProxy(options: FindProxyOptions): Promise<ProxySourc
     const { binary, folder } = places;
     const go = findOnPath("go", env["PATH"]);
     const installed = { kind: "binary", path: binary, version: PROXY_VERSION } as const;
-    const notDownloaded = await downloadProxy(binary, {
-      env,
-      folder,
-      onProgress,
-      signal,
-      releases,
-    });
+    const cache = { env, folder, onProgress, signal };
+    const notDownloaded = await downloadProxy(binary, { ...cache, releases });
     signal?.throwIfAborted();
     if (notDownloaded === null) return installed;
     onProgress(`could not download Toxiproxy: ${notDownloaded}`);
     if (go !== null) {
-      const notBuilt = await installProxy(binary, { env, go, folder, onProgress, signal });
+      const notBuilt = await installProxy(binary, { ...cache, go });
       signal?.throwIfAborted();
       if (notBuilt === null) return installed;
       onProgress(`could not build Toxiproxy: ${notBuilt}`);

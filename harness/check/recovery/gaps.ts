@@ -94,13 +94,13 @@ export function lengthOf(gap: Gap): number {
   return gap.to - gap.from;
 }
 
-/** Joins those that overlap. */
-export function joined(gaps: readonly Gap[]): readonly Gap[] {
-  const all: { from: Micros; to: Micros }[] = [];
-  for (const { from, to } of gaps.toSorted((left, right) => left.from - right.from)) {
+/** Joins those that overlap. Each keeps the other fields of its first part. */
+export function joined<Span extends Gap>(gaps: readonly Span[]): readonly Span[] {
+  const all: Span[] = [];
+  for (const gap of gaps.toSorted((left, right) => left.from - right.from)) {
     const last = all.at(-1);
-    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
-    else all.push({ from, to });
+    if (last === undefined || gap.from > last.to) all.push(gap);
+    else all[all.length - 1] = { ...last, to: Math.max(last.to, gap.to) };
   }
   return all;
 }

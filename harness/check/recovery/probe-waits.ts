@@ -3,10 +3,12 @@
  * fixed rate to measure downtime. Gaps between acknowledgements alone would miss one stalled
  * connection while the others are served.
  */
+
 import type { HistoryLine, Micros } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";
 import { percentile } from "../shared/stats.ts";
 import type { FaultWindow, Gap } from "./gaps.ts";
+import { joined } from "./gaps.ts";
 import { leastAround } from "./least-around.ts";
 
 /** A write that was acknowledged, or that the client gave up. A refused write has no wait. */
@@ -136,15 +138,4 @@ export function openWait(
       to - from >= longest - toleranceUs,
   );
   return isQueueMoving ? 0 : longest;
-}
-
-/** @param spans in the order of their starts */
-function joined(spans: readonly Wait[]): readonly Wait[] {
-  const found: Wait[] = [];
-  for (const span of spans) {
-    const last = found.at(-1);
-    if (last === undefined || span.from > last.to) found.push(span);
-    else found[found.length - 1] = { ...last, to: Math.max(last.to, span.to) };
-  }
-  return found;
 }

@@ -38,7 +38,9 @@ export function readBlocks(
 }
 
 /** Groups consecutive addresses into runs. */
-function runsOf(lbas: readonly Lba[]): readonly { readonly first: Lba; readonly count: number }[] {
+export function runsOf(
+  lbas: readonly Lba[],
+): readonly { readonly first: Lba; readonly count: number }[] {
   const runs: { first: Lba; count: number }[] = [];
   for (const lba of lbas) {
     const last = runs.at(-1);

@@ -1,8 +1,9 @@
 /** Tells the user what a workflow would miss in a fresh checkout. */
+
 import { spawnSync } from "node:child_process";
-import { statSync } from "node:fs";
 import { relative } from "node:path";
 import { quoted } from "../../../../harness/support/command-line.ts";
+import { kindOf } from "../../../uses/ci/select.ts";
 import { installFilesOf, type Project } from "./project.ts";
 
 const GIT_WITHIN_MS = 10_000;
@@ -42,17 +43,9 @@ function ignoredAmong(paths: readonly string[], { folder }: Project): string {
   // One call for each, since Git gives up at a path outside the repository.
   const isIgnored = (path: string): boolean =>
     spawnSync("git", ["check-ignore", "--quiet", "--", path], options).status === 0;
+  // An ignored folder holds data or dependencies, which a job makes for itself.
   return [...new Set(paths)]
-    .filter((path) => isFile(path) && isIgnored(path))
+    .filter((path) => kindOf(path) === "file" && isIgnored(path))
     .map((path) => quoted(relative(folder, path)))
     .join(", ");
-}
-
-/** An ignored folder holds data or dependencies, which a job makes for itself. */
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }

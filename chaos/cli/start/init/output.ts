@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { counted } from "../../../../reports/model/format.ts";
-import { type Screen, wrap } from "../../../../reports/support/screen.ts";
+import { heightOf, type Screen, wrap } from "../../../../reports/support/screen.ts";
 
 const LINES_MAX = 20;
 const FILES_MAX = 5;
@@ -64,8 +64,4 @@ function summaryOf(files: InitOutput["files"]): readonly string[] {
     return length > 1 ? `${placeOf(file)} (${length} files)` : `${file.state} ${file.path}`;
   });
   return [...new Set(lines)];
-}
-
-function heightOf(lines: readonly string[], width: number): number {
-  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / width)), 0);
 }

@@ -21,7 +21,7 @@ import { basename, join, relative } from "node:path";
 import * as v from "valibot";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
-import { readOrEmpty } from "../../../../harness/support/read-or-empty.ts";
+import { parsedFile } from "../../../../harness/support/read-or-empty.ts";
 
 const endpoint = v.object({ address: v.string(), port: v.number() });
 
@@ -115,16 +115,12 @@ export function removeClusterFile(folder: string, name: string): void {
   if (!isForeign(path)) rmSync(path, { force: true });
 }
 
-const ownerSchema = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ name: v.string(), pid: v.number() }),
-);
+const ownerSchema = v.object({ name: v.string(), pid: v.number() });
 
 /** Under `--out .`, the folder may hold the user's files. Ours name a process, or link to a run. */
 function isForeign(path: string): boolean {
   const stat = lstatSync(path, { throwIfNoEntry: false });
-  if (stat === undefined || v.safeParse(ownerSchema, readOrEmpty(path)).success) return false;
+  if (stat === undefined || parsedFile(path, ownerSchema) !== null) return false;
   // The link of a run folder that was deleted.
   return !stat.isSymbolicLink() || existsSync(path) || basename(readlinkSync(path)) !== TARGET;
 }
@@ -151,8 +147,8 @@ function readLiving<File extends Owner>(
   }
   return names.toSorted().flatMap((name) => {
     const path = join(folder, name);
-    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), readOrEmpty(path));
-    if (parsed.success && mayBeAlive(parsed.output)) return [parsed.output];
+    const file = parsedFile(path, schema);
+    if (file !== null && mayBeAlive(file)) return [file];
     if (!isForeign(path)) rmSync(path, { force: true });
     return [];
   });

@@ -5,7 +5,7 @@
 
 import { connect } from "node:net";
 import { STATE } from "../../../../harness/bed/compose/layout.ts";
-import { pause } from "../../../../harness/bed/process/deadline.ts";
+import { pause, poll } from "../../../../harness/bed/process/deadline.ts";
 import { RedundancyReports } from "../../../../harness/check/recovery/redundancy-reports.ts";
 import { usesContainers } from "../../../../harness/record/beds.ts";
 import { concerns } from "../../../../harness/record/by-vm.ts";
@@ -131,10 +131,9 @@ export class IncidentWatch {
   /** Gives the guests the time to show that they answer pings. */
   async untilChecked(isStopped: () => boolean): Promise<void> {
     const { patienceMs } = paceOf("connection", 1, this.#ping?.isEmulated === true);
-    const deadline = performance.now() + patienceMs;
     const isAwaited = (vm: string): boolean => this.whyUnchecked(vm) === "no-ping";
-    while ([...this.#probes.keys()].some(isAwaited) && performance.now() < deadline && !isStopped())
-      await pause(CHECK_POLL_MS);
+    const isDone = (): boolean => isStopped() || ![...this.#probes.keys()].some(isAwaited);
+    await poll(isDone, patienceMs, CHECK_POLL_MS);
   }
 
   application(): ApplicationStatus | undefined {
