@@ -1,6 +1,6 @@
 /** Counts the writes that each fault of a series interrupted. No check depends on these figures. */
 import { interruptedWrites } from "../../harness/check/durability/interrupted.ts";
-import { aimOf, hasMissedAim } from "../../harness/check/native/aimed-crash.ts";
+import { AIM_RESULTS, aimOf, hasMissedAim } from "../../harness/check/native/aimed-crash.ts";
 import { allOperationsOf, isKeyValue } from "../../harness/check/shared/operations.ts";
 import { countsOf } from "../../harness/check/shared/stats.ts";
 import { isFaultStep } from "../plan/steps.ts";
@@ -14,16 +14,18 @@ export function withInterruptions(judged: Judged, { plan, lines, events }: Evide
   const all = allOperationsOf(lines);
   const operations = all.filter(isKeyValue);
   const faults = plan.steps.filter(isFaultStep);
+  // Each fault searches these. A long series has thousands of times as many other events.
+  const ofAims = events.filter(({ what }) => AIM_RESULTS.includes(what));
   const each = interruptedWrites(operations, events)
     .filter(({ fault }) => fault.fault === faults[0]?.fault)
-    .map(({ fault, writes }) => ({ fault, writes, aim: aimOf(fault, events) }))
+    .map(({ fault, writes }) => ({ fault, writes, aim: aimOf(fault, ofAims) }))
     .map(({ fault, writes, aim }) => ({
       fault: fault.fault,
       target: fault.target,
       atMs: fault.at / 1_000,
       writes: Object.fromEntries(countsOf(writes.map(({ fate }) => fate))),
       ...(aim && { aim }),
-      ...(hasMissedAim(fault, events) && { hasMissedAim: true as const }),
+      ...(hasMissedAim(fault, ofAims) && { hasMissedAim: true as const }),
     }));
   const own = operations.length < all.length ? { hasOwnOperations: true as const } : {};
   return { ...judged, failovers: { planned: faults.length, each, ...own } };

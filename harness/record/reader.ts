@@ -4,6 +4,7 @@
  */
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { StringDecoder } from "node:string_decoder";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { type Fields, isFields, type Parsed } from "./parse.ts";
 import { knownSchema } from "./schemas.ts";
@@ -150,24 +151,24 @@ function* rawLines(path: string): Generator<RawLine> {
   const file = reading(path, () => openSync(path, "r"));
   try {
     const chunk = Buffer.alloc(CHUNK_BYTES);
-    let rest = Buffer.alloc(0);
+    const decoder = new StringDecoder();
+    let rest = "";
     let line = 0;
     for (;;) {
       const count = reading(path, () => readSync(file, chunk, 0, CHUNK_BYTES, null));
       if (count === 0) break;
-      const bytes = Buffer.concat([rest, chunk.subarray(0, count)]);
-      let start = 0;
-      for (let end = bytes.indexOf(10, start); end >= 0; end = bytes.indexOf(10, start)) {
+      const [first, ...others] = decoder.write(chunk.subarray(0, count)).split("\n");
+      rest += first;
+      for (const next of others) {
         line += 1;
-        yield { text: bytes.toString("utf8", start, end), line, isWhole: true };
-        start = end + 1;
+        yield { text: rest, line, isWhole: true };
+        rest = next;
       }
-      rest = bytes.subarray(start);
-      if (rest.length > LINE_MAX) {
+      if (rest.length > LINE_MAX)
         throw badRecord(path, line + 1, `the line is longer than ${LINE_MAX} bytes`);
-      }
     }
-    if (rest.length > 0) yield { text: rest.toString("utf8"), line: line + 1, isWhole: false };
+    rest += decoder.end();
+    if (rest !== "") yield { text: rest, line: line + 1, isWhole: false };
   } finally {
     closeSync(file);
   }

@@ -22,7 +22,7 @@ import { type ConflictView, conflictsOf } from "./conflicts.ts";
 import { isExpectedViolation } from "./figures.ts";
 import type { NamedRun } from "./series.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";
-import { type Traffic, trafficOf } from "./traffic.ts";
+import { type Traffic, TrafficCounter } from "./traffic.ts";
 import { worstVm } from "./vms.ts";
 
 export interface ReportedRun extends NamedRun {
@@ -54,11 +54,10 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
   const events = [...intactLines(join(record, RUN_FILES.events), eventLines, damage)].filter(
     (event) => vm === undefined || concerns(event, vm),
   );
-  const history = (): Iterable<HistoryLine> => {
+  const history = (): Generator<HistoryLine> => {
     const lines = intactLines(join(record, RUN_FILES.history), historyLines, damage);
     return vm === undefined ? lines : linesOfVm(lines, vm);
   };
-  const traffic = trafficOf(history());
   let conflicts: readonly ConflictView[] = [];
   const checks = verdict.checks.filter(({ name }) => name === "linearizability");
   if (checks.some((check) => check.verdict === "fail" || isExpectedViolation(check))) {
@@ -68,12 +67,16 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
       damage.add(describeDamage(error));
     }
   }
+  const counter = new TrafficCounter();
+  const lines = history();
   let curve: DivergenceCurve | null = null;
   try {
-    curve = divergenceCurve(history(), events);
+    curve = divergenceCurve(counter.counting(lines), events);
   } catch (error: unknown) {
     damage.add(describeDamage(error));
   }
+  // A run without a curve has read no line yet.
+  const traffic = counter.finish(lines);
   const timeline = timelineOf(events, usesServices(verdict.bed));
   return { vm, timeline, traffic, curve, audits: auditsOf(events), conflicts, damage: [...damage] };
 }

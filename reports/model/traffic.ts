@@ -37,29 +37,40 @@ const INTERVAL_MIN_US = 100_000;
 const READS: ReadonlySet<string> = new Set(["read", "list", "ping"]);
 
 /** Leaves out verification reads: their burst at the end of a run would dwarf the client load. */
-export function trafficOf(history: Iterable<HistoryLine>): Traffic {
-  const buckets = new Buckets();
-  const pending = new Map<
-    number,
-    { readonly at: Micros; readonly f: string; readonly node?: string }
-  >();
-  for (const line of history) {
-    if (!("op" in line)) continue;
-    if (line.type === "invoke") {
-      if (line.role !== "readback") pending.set(line.op, line);
-      continue;
+export class TrafficCounter {
+  readonly #buckets = new Buckets();
+  readonly #pending = new Map<number, Extract<HistoryLine, { type: "invoke" }>>();
+
+  /** Passes each line on, so that one read of a long history serves another reader too. */
+  *counting(history: Iterable<HistoryLine>): Generator<HistoryLine> {
+    for (const line of history) {
+      this.#take(line);
+      yield line;
     }
-    const start = pending.get(line.op);
-    if (start === undefined) continue;
-    pending.delete(line.op);
-    buckets.at(line.at)[line.type] += 1;
-    if (line.type !== "ok") continue;
-    if (start.node !== undefined) addTo(buckets.at(line.at).served, start.node, 1);
-    const { readMs, writeMs } = buckets.at(start.at);
+  }
+
+  /** @param rest the lines that have not been counted yet */
+  finish(rest: Iterable<HistoryLine>): Traffic {
+    for (const line of rest) this.#take(line);
+    for (const { at } of this.#pending.values()) this.#buckets.at(at).info += 1;
+    return { intervalMs: this.#buckets.widthUs / 1_000, intervals: this.#buckets.intervals() };
+  }
+
+  #take(line: HistoryLine): void {
+    if (!("op" in line)) return;
+    if (line.type === "invoke") {
+      if (line.role !== "readback") this.#pending.set(line.op, line);
+      return;
+    }
+    const start = this.#pending.get(line.op);
+    if (start === undefined) return;
+    this.#pending.delete(line.op);
+    this.#buckets.at(line.at)[line.type] += 1;
+    if (line.type !== "ok") return;
+    if (start.node !== undefined) addTo(this.#buckets.at(line.at).served, start.node, 1);
+    const { readMs, writeMs } = this.#buckets.at(start.at);
     (READS.has(start.f) ? readMs : writeMs).push((line.at - start.at) / 1_000);
   }
-  for (const { at } of pending.values()) buckets.at(at).info += 1;
-  return { intervalMs: buckets.widthUs / 1_000, intervals: buckets.intervals() };
 }
 
 /** Consecutive time buckets that double in width whenever the history outgrows them. */

@@ -5,9 +5,9 @@ import { html } from "../../reports/html/template.ts";
 import { timeCharts } from "../../reports/html/time-charts.ts";
 import { timelineFromLoad } from "../../reports/model/from-load.ts";
 import { type Timeline, timelineOf } from "../../reports/model/timeline.ts";
-import { trafficOf } from "../../reports/model/traffic.ts";
+import { TrafficCounter } from "../../reports/model/traffic.ts";
 
-const traffic = trafficOf([
+const traffic = new TrafficCounter().finish([
   { op: 1, type: "invoke", f: "write", at: 200_050_000 },
   { op: 1, type: "ok", at: 209_000_000 },
 ] as HistoryLine[]);
@@ -35,7 +35,7 @@ await t.test("the axis and the states begin at the first request", (t) => {
 await t.test("an earlier fault is kept, and so is a run without a load", (t) => {
   const faults = [{ label: "kill-host of b", from: 150, to: 160 }];
   t.equal(timelineFromLoad({ ...timeline, faults }, traffic).start, 150);
-  t.same(timelineFromLoad(timeline, trafficOf([])), timeline);
+  t.same(timelineFromLoad(timeline, new TrafficCounter().finish([])), timeline);
   t.end();
 });
 

@@ -17,7 +17,7 @@ import { conflictsOf } from "../../reports/model/conflicts.ts";
 import { matrixOf } from "../../reports/model/matrix.ts";
 import { summaryView } from "../../reports/model/summary.ts";
 import { mostImportant, timelineOf } from "../../reports/model/timeline.ts";
-import { trafficOf } from "../../reports/model/traffic.ts";
+import { TrafficCounter } from "../../reports/model/traffic.ts";
 import { renderBatch } from "../../reports/text/batch.ts";
 import { renderVerdict } from "../../reports/text/line.ts";
 import { RELEASED, RELEASED_EVENTS } from "./sample-runs.ts";
@@ -99,7 +99,7 @@ await t.test("downsampling keeps every operation and the slowest write", async (
     size: "max",
   });
   const holds = fc.property(spans, (writes) => {
-    const { intervals, intervalMs } = trafficOf(
+    const { intervals, intervalMs } = new TrafficCounter().finish(
       writes.flatMap(([at, us], op) => write(op, at, us)),
     );
     const count = intervals.reduce(
@@ -117,7 +117,10 @@ await t.test("downsampling keeps every operation and the slowest write", async (
 });
 
 await t.test("an outage is a gap, and an unanswered write is indeterminate", async (t) => {
-  const { intervals } = trafficOf([...write(1, 0, 2_000), ...write(2, 250_000, 0).slice(0, 1)]);
+  const { intervals } = new TrafficCounter().finish([
+    ...write(1, 0, 2_000),
+    ...write(2, 250_000, 0).slice(0, 1),
+  ]);
   t.same(
     intervals.map(({ writeP50Ms, perSecond }) => [writeP50Ms, perSecond.ok, perSecond.info]),
     [

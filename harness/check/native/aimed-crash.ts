@@ -5,6 +5,9 @@ import { escapeControls } from "../../support/input/escape.ts";
 import { type FaultInstant, numberField } from "../shared/events.ts";
 import { counted } from "../shared/wording.ts";
 
+/** The events that this file reads. */
+export const AIM_RESULTS: readonly string[] = ["aimed", "aimed-files", "aim-missed"];
+
 /** Undefined for a fault that came at a random instant. */
 export function aimOf(
   { at }: Pick<FaultInstant, "at">,
