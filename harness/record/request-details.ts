@@ -4,6 +4,7 @@
  * These are observations. harness/check/requests decides what they mean.
  */
 import type { QuotedExchange } from "./story.ts";
+import type { RecordedTotals } from "./totals.ts";
 
 /** One value of a reply. Rows about other writes are left out. */
 export interface ReplyValue {
@@ -87,6 +88,18 @@ export interface ReadAllowances {
   /** The same, if no other read has the write either. It comes from a line above the write. */
   readonly wholeLossMs?: number;
   readonly duplicates?: true;
+  /** The read may disagree with the others about a write that was not acknowledged. */
+  readonly partial?: true;
+  /** From the lines that name tables or totals. */
+  readonly totals?: readonly TotalAllowance[];
+}
+
+/** What a line accepts in one table or total. */
+export interface TotalAllowance {
+  readonly name: string;
+  readonly kind: "loss" | "duplicates" | "partial";
+  /** For a loss. Without it, writes of any age may be missing. */
+  readonly lossMs?: number;
 }
 
 /** What else was seen of a read. Most of it is tested only if a write is not whole. */
@@ -124,9 +137,12 @@ export interface ReadDescription<Answer = ReadAnswer> {
   readonly service?: string;
   /**
    * How it finds a write. `reply`: by a value of the acknowledgement. `step`: by the reply to an
-   * earlier request of the write. `listing`: it returns all writes. `invariant`: it finds none.
+   * earlier request of the write. `listing`: it returns all writes. `latest`: it returns the last one,
+   * and was asked before the next. `invariant` and `total`: it finds none.
    */
-  readonly by: "id" | "reply" | "step" | "listing" | "invariant";
+  readonly by: "id" | "reply" | "step" | "listing" | "latest" | "invariant" | "total";
+  /** The paths of its `@total` lines, or `rows` for a `COUNT`. */
+  readonly totals?: readonly string[] | "rows";
   /** The rule for the status, and then each other `@expect`. */
   readonly expects: readonly string[];
   readonly allows?: ReadAllowances;
@@ -142,6 +158,8 @@ export interface RecordedReadBack {
   readonly values: readonly ReplyValue[];
   readonly answers: readonly ReadAnswer<number>[];
   readonly reads: readonly ReadDescription<number>[];
+  /** Present if a read has totals. */
+  readonly totals?: RecordedTotals;
   /** The ids of writes that the application refused without a fault. */
   readonly refusals: readonly string[];
   /** The ids of writes that were retried until the wait ended, and never acknowledged. */
@@ -168,6 +186,8 @@ export interface RequestDetails {
   readonly isLoggedOut?: true;
   /** On a write of the probe: it was sent this long after its invocation, since others were open. */
   readonly heldUs?: number;
+  /** On a write that overwrites a value: the reads before it took this long. */
+  readonly readUs?: number;
   /** The slots that came meanwhile. They were not sent, and count as waiting for this write. */
   readonly skippedSlots?: number;
 }

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { mapAnswers } from "./packed-reads.ts";
 import type { RecordedReadBack, RequestDetails } from "./request-details.ts";
 import { quotedExchangeSchema } from "./story.ts";
+import { recordedTotalsSchema } from "./totals.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const flag = v.exactOptional(v.literal(true));
@@ -49,13 +50,30 @@ const notes = v.object({
   failedBetween: v.exactOptional(v.strictTuple([count, count])),
 });
 
+const allows = v.object({
+  lossMs: number,
+  wholeLossMs: number,
+  duplicates: flag,
+  partial: flag,
+  totals: v.exactOptional(
+    v.array(
+      v.object({
+        name: v.string(),
+        kind: v.picklist(["loss", "duplicates", "partial"]),
+        lossMs: number,
+      }),
+    ),
+  ),
+});
+
 const read = v.object({
   name: v.string(),
   at: v.string(),
   service: text,
-  by: v.picklist(["id", "reply", "step", "listing", "invariant"]),
+  by: v.picklist(["id", "reply", "step", "listing", "latest", "invariant", "total"]),
+  totals: v.exactOptional(v.union([texts, v.literal("rows")])),
   expects: texts,
-  allows: v.exactOptional(v.object({ lossMs: number, wholeLossMs: number, duplicates: flag })),
+  allows: v.exactOptional(allows),
   proof: v.object({ whole: indexes, young: indexes, unwritten: indexes, cut: indexes }),
   controls: v.object({
     proven: indexes,
@@ -84,6 +102,7 @@ const readBack: v.GenericSchema<RecordedReadBack> = v.object({
   values: v.array(value),
   answers: v.array(answer),
   reads: v.array(read),
+  totals: v.exactOptional(recordedTotalsSchema),
   refusals: texts,
   retriedToEnd: texts,
   readAt: v.nullable(count),
@@ -97,5 +116,6 @@ export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   status: v.exactOptional(count),
   isLoggedOut: flag,
   heldUs: v.exactOptional(count),
+  readUs: v.exactOptional(count),
   skippedSlots: v.exactOptional(count),
 });

@@ -27,7 +27,7 @@ import { register } from "./builtin/register.ts";
 import { set } from "./builtin/set.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
 import type { WorkloadDefinition } from "./contract.ts";
-import { DRAIN_MS } from "./requests/load.ts";
+import { DRAIN_MS } from "./requests/sending/drain.ts";
 import { isRequestFile, requestFileAt } from "./requests/syntax/file.ts";
 import { Scripts } from "./scripts.ts";
 

@@ -236,7 +236,9 @@ function compareRpo(figures: GatedFigures, limit: number): Compared {
   const lagMs = dr?.promotions.length === 0 ? dr.lagMs.max : 0;
   const splitMs = splitBrain ? (splitBrain.durationMs ?? null) : 0;
   const value = Math.max(lost.oldestMs ?? 0, lagMs ?? 0, splitMs ?? 0);
-  if (value <= limit && (lost.isUnchecked === true || lagMs === null || splitMs === null)) {
+  const isAgeUnknown =
+    lost.isUnchecked === true || (lost.acknowledged > 0 && lost.oldestMs === null);
+  if (value <= limit && (isAgeUnknown || lagMs === null || splitMs === null)) {
     return { value: null, verdict: "unknown", why: `the RPO was not measured, limit ${limit} ms` };
   }
   const basis = value > 0 && value === lagMs ? " (the highest replication lag)" : "";

@@ -93,7 +93,8 @@ function withdrawn(
     if (all.some(({ f }) => f === "ping"))
       return notJudged(name, "the file has no request named read");
     const reads = readsOf(all.filter(isKeyValue));
-    const hasOnlyInvariants = reads.length > 0 && reads.every(({ by }) => by === "invariant");
+    const hasOnlyInvariants =
+      reads.length > 0 && reads.every(({ by, totals }) => by === "invariant" && !totals);
     return hasOnlyInvariants ? notJudged(name, "no read follows a single write") : undefined;
   }
   if (!setup.canWrite) return notJudged(name, "only the workload's own checkers saw its data");

@@ -3,6 +3,7 @@
  * absent from all. The durability check covers the writes that were acknowledged.
  */
 import type { CheckResult } from "../../record/types.ts";
+import { keepsEachWrite } from "../requests/answers.ts";
 import type { Comparison, Fate } from "../requests/comparison.ts";
 import { errorOf, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
 import { describeOddities, describeParts } from "../requests/wording.ts";
@@ -13,8 +14,8 @@ import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "atomicity";
 
-function isUsable({ read: { by } }: Comparison): boolean {
-  return by !== "reply" && by !== "invariant";
+function isUsable({ read }: Comparison): boolean {
+  return read.by !== "reply" && keepsEachWrite(read);
 }
 
 export function canShowHalfDone(comparisons: readonly Comparison[]): boolean {
@@ -48,7 +49,10 @@ export function checkAtomicity(
   }
   const names = quotedNames(comparisons.filter(isUsable).map(({ read }) => read.name));
   if (open.length === 0) return checkRetried(writes, names);
-  if (!open.some(({ readings }) => isCompared(readings)))
+  // A read that follows another is not asked for a write that the other lacks.
+  const isChained = ({ fate, readings }: TracedWrite): boolean =>
+    fate === "absent" && readings.length > 0 && comparisons.filter(isUsable).length > 1;
+  if (!open.some((write) => isCompared(write.readings) || isChained(write)))
     return notJudged(name, `${total}, none sent in full and read back`);
   const why = `${total}, none half done in ${names}: ${describeFates(open)}${describeOddities(open)}`;
   return { name, verdict: "pass", why };
@@ -96,7 +100,7 @@ function adviceOn(comparisons: readonly Comparison[]): string {
   if (comparisons.filter(isUsable).length >= 2)
     return `${reads.at(-1)?.at}: add a read that needs the write's last request`;
   const add = 'add a "# @name read-…" for another table or store';
-  if (reads.every(({ by }) => by === "invariant")) return "no read follows a single write";
+  if (!reads.some(keepsEachWrite)) return "no read follows a single write";
   if (byReply.length === 0) return `${goal}: after ${reads[0]?.at}, ${add}`;
   const lines = byReply.map(({ at }) => at).join(" and ");
   const change = `half-done writes need reads that work without the write's reply: read by {{id}} at ${lines}`;

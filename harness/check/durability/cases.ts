@@ -1,10 +1,9 @@
 /** The writes of a request file that are lost, half done or doubled, each with the fault that hit it. */
 import type { RunEvent } from "../../record/types.ts";
-import { promisedOf } from "../requests/allowances.ts";
+import { isAllowedPart, promisedOf } from "../requests/allowances.ts";
 import { isDoubled, isMiss } from "../requests/readings.ts";
 import type { TracedWrite, WriteTable } from "../requests/writes.ts";
-import type { Operation } from "../shared/operations.ts";
-import { exposureOf, failureTimesOf, type Hit, hitFinder } from "./loss-age.ts";
+import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
 import { stuckWritesOf } from "./retries.ts";
 
 export interface Case {
@@ -18,12 +17,8 @@ export interface Case {
   readonly isAllowed: boolean;
 }
 
-export function casesOf(
-  table: WriteTable,
-  operations: readonly Operation[],
-  events: readonly RunEvent[],
-): readonly Case[] {
-  const hitAfter = hitFinder(events, failureTimesOf(operations));
+export function casesOf(table: WriteTable, events: readonly RunEvent[]): readonly Case[] {
+  const hitAfter = hitFinder(events, table.failures);
   const stuck = new Set(stuckWritesOf(table));
   return table.writes.flatMap((write) => {
     const { attempts, readings, fate, isAcknowledged } = write;
@@ -31,7 +26,8 @@ export function casesOf(
     const { ageMs } = exposureOf(attempts, hitAfter);
     const cases: Case[] = [];
     if (fate === "lost" || fate === "half-done") {
-      const isAllowed = !promisedOf(readings, ageMs).some(isMiss);
+      const isAllowed =
+        !promisedOf(readings, ageMs).some(isMiss) || (!isAcknowledged && isAllowedPart(readings));
       cases.push({
         check: isAcknowledged ? "durability" : "atomicity",
         write,

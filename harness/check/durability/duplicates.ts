@@ -1,6 +1,6 @@
 /** Finds writes of a request file that a read shows more often than a whole write. */
 import type { CheckResult } from "../../record/types.ts";
-import { isServed, mentionsIn } from "../requests/answers.ts";
+import { isServed, keepsEachWrite, mentionsIn } from "../requests/answers.ts";
 import type { Comparison } from "../requests/comparison.ts";
 import { isDoubled, isThere, namesIn, type Reading } from "../requests/readings.ts";
 import type { TracedWrite, WriteTable } from "../requests/writes.ts";
@@ -20,7 +20,8 @@ export function copiesIn({ damage }: Reading): number {
 function canCount(reading: Reading): boolean {
   const { read, answer } = reading;
   const hasId = isThere(reading) && isServed(answer) && mentionsIn(answer) > 0;
-  return isDoubled(reading) || (hasId && read.by !== "reply" && !reading.comparison.isUnsteady);
+  const isByWrite = read.by !== "reply" && keepsEachWrite(read);
+  return isDoubled(reading) || (hasId && isByWrite && !reading.comparison.isUnsteady);
 }
 
 export function checkDuplicates(
@@ -28,7 +29,7 @@ export function checkDuplicates(
   { comparisons, readAt }: Pick<WriteTable, "comparisons" | "readAt">,
   faults: readonly FaultSpan[],
 ): CheckResult {
-  const used = comparisons.filter(({ read }) => read.by !== "invariant");
+  const used = comparisons.filter(({ read }) => keepsEachWrite(read));
   const hasListing = used.some(({ read }) => read.by === "listing");
   const judged = writes.filter(({ readings }) => readings.some(canCount));
   if (judged.length === 0)
@@ -68,7 +69,7 @@ export function watchedMsOf(
   return readAt === null || last === undefined ? undefined : Math.max(0, readAt - last.to) / 1_000;
 }
 
-function describeWatch(readAt: number | null, faults: readonly FaultSpan[]): string {
+export function describeWatch(readAt: number | null, faults: readonly FaultSpan[]): string {
   const watchedMs = watchedMsOf(readAt, faults);
   if (watchedMs === undefined) return "";
   return `; watched for ${Math.floor(watchedMs / 1_000)} s after the last fault`;
@@ -77,7 +78,7 @@ function describeWatch(readAt: number | null, faults: readonly FaultSpan[]): str
 function reasonOf(writes: readonly TracedWrite[], used: readonly Comparison[]): string {
   const [first] = used;
   if (first === undefined || !writes.some(({ isRetried }) => isRetried))
-    return "only a read by {{id}} or a listing can count the copies of a write";
+    return "only a read by {{id}}, a listing or a total can count the copies of a write";
   if (used.some(({ read: { by } }) => by === "id" || by === "step"))
     return "no read shows a retried write";
   return `a second copy of a retried write gets another reply: read by {{id}} at ${first.read.at}`;

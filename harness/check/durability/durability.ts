@@ -13,6 +13,8 @@ import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { commonestFirst, partitionPoint } from "../shared/stats.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
+import { durabilityOfTotals, joined, lostIn } from "../totals/results.ts";
+import { runTotalsOf } from "../totals/run-totals.ts";
 import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
 import { type AcknowledgedWrite, checkWrites, unansweredIn } from "./read-back.ts";
 
@@ -20,7 +22,7 @@ export interface DurabilityFigures {
   readonly check: CheckResult;
   readonly lost: {
     readonly acknowledged: number;
-    /** See `Loss`. Null: nothing lost. */
+    /** See `Loss`. Null: nothing lost, or only a total shows the loss. */
     readonly oldestMs: number | null;
   };
   readonly acknowledged: number;
@@ -44,6 +46,30 @@ export function checkDurability(
 }
 
 export function durabilityOf(
+  writes: readonly AcknowledgedWrite[],
+  events: readonly RunEvent[],
+): DurabilityFigures {
+  const ofReads = durabilityByReads(writes, events);
+  const table = writes[0]?.table;
+  const totals = table && runTotalsOf(table, events);
+  if (totals === undefined) return ofReads;
+  const ofTotals = durabilityOfTotals(totals);
+  const isAlone = writes.every(({ traced }) => traced?.readings.length === 0);
+  const alone: CheckResult = ofTotals.isSkipped
+    ? { name: ofTotals.name, verdict: "unknown", why: ofTotals.why }
+    : ofTotals;
+  const acknowledged = Math.max(ofReads.lost.acknowledged, lostIn(totals));
+  // Totals do not show which writes are lost.
+  const oldestMs = acknowledged > ofReads.lost.acknowledged ? null : ofReads.lost.oldestMs;
+  return {
+    ...ofReads,
+    check: isAlone ? alone : joined(ofReads.check, ofTotals),
+    lost: { acknowledged, oldestMs },
+    checked: isAlone && alone.verdict !== "unknown" ? writes.length : ofReads.checked,
+  };
+}
+
+function durabilityByReads(
   writes: readonly AcknowledgedWrite[],
   events: readonly RunEvent[],
 ): DurabilityFigures {

@@ -15,16 +15,6 @@ export interface Hit {
   readonly noticedAt: Micros | undefined;
 }
 
-/** When the writes that did not succeed ended, in order. */
-export function failureTimesOf(operations: readonly Operation[]): readonly Micros[] {
-  return operations
-    .flatMap(({ role, end, abandonedAt = [] }) => {
-      if (role === "readback" || end.kind === "ok") return [];
-      return end.kind === "fail" ? end.at : abandonedAt;
-    })
-    .sort((left, right) => left - right);
-}
-
 /**
  * Its result gives the first fault after a write was sent that can have lost it. A fault that ends
  * a server can, even if no client notices, as with a worker. Any other, such as a cut or a user's

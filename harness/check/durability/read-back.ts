@@ -4,9 +4,9 @@ import { listValue, registerValue } from "../linearizability/models.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { errorOf, isMiss, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
 import { describeMiss } from "../requests/wording.ts";
-import { type TracedWrite, tableOf } from "../requests/writes.ts";
+import { type TracedWrite, tableOf, type WriteTable } from "../requests/writes.ts";
+import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
-import { failureTimesOf } from "./loss-age.ts";
 
 export type WriteOutcome =
   | { readonly kind: "kept" }
@@ -33,6 +33,8 @@ export interface AcknowledgedWrite {
   readonly outcome: WriteOutcome;
   /** For a request file: its attempts, and what each read shows of it. */
   readonly traced?: TracedWrite;
+  /** The table that has `traced`. */
+  readonly table?: WriteTable;
   /** When the other writes of its history failed. All writes share this list. */
   readonly failures?: readonly Micros[];
 }
@@ -44,14 +46,14 @@ export interface AcknowledgedWrite {
  * wrong-type error counts as an answer.
  */
 export function checkWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
-  const failures = failureTimesOf(operations);
   const table = tableOf(operations);
+  const failures = table?.failures ?? failureTimesOf(operations);
   if (table !== undefined)
     return table.writes.flatMap((traced) => {
       const operation = traced.attempts.find(({ end }) => end.kind === "ok");
       if (operation?.end.kind !== "ok") return [];
       const outcome = outcomeOfReadings(traced.readings, table.operation.invokedAt);
-      return { operation, ackedAt: operation.end.at, outcome, failures, traced };
+      return { operation, ackedAt: operation.end.at, outcome, failures, traced, table };
     });
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);

@@ -1,26 +1,42 @@
 /** The checks that a request file adds to `durability`. */
 import type { CheckResult, RunEvent } from "../../record/types.ts";
+import { keepsEachWrite } from "../requests/answers.ts";
 import { isUnanswered } from "../requests/readings.ts";
 import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
+import {
+  atomicityOfTotals,
+  duplicatesOfTotals,
+  exactOf,
+  halfDoneBy,
+  joined,
+  readsOfTotals,
+} from "../totals/results.ts";
+import { runTotalsOf } from "../totals/run-totals.ts";
 import { notJudged } from "../verdict.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
 import { type Case, casesOf } from "./cases.ts";
 import { checkConsistency } from "./consistency.ts";
-import { checkDuplicates } from "./duplicates.ts";
+import { checkDuplicates, describeWatch } from "./duplicates.ts";
 import { faultSpansOf } from "./interrupted.ts";
 import { checkReads } from "./reads.ts";
-import { checkRetries } from "./retries.ts";
+import { checkRetries, takesWrites } from "./retries.ts";
 
 /** Empty unless the reads show some, or show that there are none. */
-export function halfDoneIn(operations: readonly Operation[]): { readonly halfDoneWrites?: number } {
-  const { writes = [], comparisons = [] } = tableOf(operations) ?? {};
+export function halfDoneIn(
+  operations: readonly Operation[],
+  events: readonly RunEvent[],
+): { readonly halfDoneWrites?: number } {
+  const table = tableOf(operations);
+  const { writes = [], comparisons = [] } = table ?? {};
+  const totals = table && runTotalsOf(table, events);
   const open = writes.filter(({ isAcknowledged }) => !isAcknowledged);
-  const halfDoneWrites = open.filter(({ fate }) => fate === "half-done").length;
+  const ofReads = open.filter(({ fate }) => fate === "half-done").length;
+  const halfDoneWrites = Math.max(ofReads, totals ? halfDoneBy(totals) : 0);
   const isUnread = open.some(({ readings }) => readings.some(isUnanswered));
-  const isKnown = halfDoneWrites > 0 || (!isUnread && canShowHalfDone(comparisons));
-  return isKnown ? { halfDoneWrites } : {};
+  const isCompared = canShowHalfDone(comparisons) || (totals && exactOf(totals).length > 1);
+  return halfDoneWrites > 0 || (!isUnread && isCompared) ? { halfDoneWrites } : {};
 }
 
 export function checkRequestFile(
@@ -32,7 +48,7 @@ export function checkRequestFile(
   const { writes, comparisons } = table;
   const reads = comparisons.map(({ read }) => read);
   const faults = faultSpansOf(events);
-  const cases = reads.some(({ allows }) => allows) ? casesOf(table, operations, events) : [];
+  const cases = reads.some(({ allows }) => allows) ? casesOf(table, events) : [];
   /** Runs a check on the writes that no `@allow` accepts, and counts the others in its result. */
   const ofPromised = (
     name: Case["check"],
@@ -49,11 +65,24 @@ export function checkRequestFile(
     const why = result.isSkipped ? accepted : `${accepted}; the other ${result.why}`;
     return { name, verdict: "pass", code: "allowed", why };
   };
+  const [failedRead] = checkReads(reads, writes, events);
+  const atomicity = ofPromised("atomicity", "half-done write", (some) =>
+    checkAtomicity(some, comparisons, faults),
+  );
+  const duplicates = ofPromised("duplicates", "doubled write", (some) =>
+    checkDuplicates(some, table, faults),
+  );
+  const totals = runTotalsOf(table, events);
+  const join = (ofReads: CheckResult, ofTotals: CheckResult): CheckResult =>
+    reads.some(keepsEachWrite) ? joined(ofReads, ofTotals) : ofTotals;
+  const unread = totals === undefined ? [] : readsOfTotals(totals, takesWrites(table));
   return [
-    ...checkReads(reads, writes, events),
-    ofPromised("atomicity", "half-done write", (some) => checkAtomicity(some, comparisons, faults)),
+    ...(failedRead?.verdict === "fail" || unread.length === 0 ? [failedRead ?? []].flat() : unread),
+    totals ? join(atomicity, atomicityOfTotals(totals)) : atomicity,
     ...checkConsistency(reads),
-    ofPromised("duplicates", "doubled write", (some) => checkDuplicates(some, table, faults)),
+    totals
+      ? join(duplicates, duplicatesOfTotals(totals, describeWatch(table.readAt, faults)))
+      : duplicates,
     ...checkRetries(table, faults),
   ];
 }

@@ -86,11 +86,17 @@ export function filesFindingOf(
   const suspects = unsyncedFilesIn(events, writes).flatMap(({ file, mayExplainLoss }) =>
     mayExplainLoss ? file : [],
   );
+  return findingFrom(events, suspects, writes.filter(isLost));
+}
+
+function findingFrom(
+  events: readonly RunEvent[],
+  suspects: readonly DamagedFile[],
+  lost: readonly AcknowledgedWrite[],
+): FilesFinding | undefined {
   const inVolumes = suspects.filter(({ isLayer }) => !isLayer);
   const named = new Set(inVolumes.filter(isSqliteLog).map(({ volume }) => volume));
-  const stores = unflushedStores(events, writes.filter(isLost)).filter(
-    ({ volume }) => !named.has(volume),
-  );
+  const stores = unflushedStores(events, lost).filter(({ volume }) => !named.has(volume));
   // Outside the volumes, most files are logs and caches.
   const files = inVolumes.length + stores.length > 0 ? inVolumes : suspects;
   if (files.length + stores.length === 0) return undefined;
@@ -108,6 +114,15 @@ export function filesFindingOf(
     evidence: escapeControls(`${evidence.join(". ")}.`),
     advice: `${advice.join(". ")}.`,
   };
+}
+
+/** The same for a loss that only a total shows, in which any of the writes may be among the lost. */
+export function suspectFilesOf(
+  events: readonly RunEvent[],
+  writes: readonly AcknowledgedWrite[],
+): FilesFinding | undefined {
+  const suspects = unsyncedFilesIn(events, writes).map(({ file }) => file);
+  return findingFrom(events, suspects, []);
 }
 
 /** Whether a write, acknowledged or not, has left a file unsynced where others were lost that way. */

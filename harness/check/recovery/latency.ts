@@ -68,7 +68,7 @@ function latencyOf(writes: readonly Operation[], record: LatencyRecord): Latency
     const endedAt = endOf(write, record);
     const waited = Math.min(endedAt, record.until) - write.invokedAt;
     if (endedAt > record.until) pending.push(waited);
-    else if (write.end.kind === "ok") answered.push(waited);
+    else if (write.end.kind === "ok") answered.push(waited - (write.details?.readUs ?? 0));
     else if (waited >= TIMED_OUT_SHARE * timeoutUs) timedOut.push(waited);
     else failed += 1;
   }

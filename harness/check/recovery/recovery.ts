@@ -152,8 +152,10 @@ export function checkRecovery(
 
 function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summary {
   return summaryOf(
-    probing.flatMap(({ invokedAt, end }) =>
-      end.kind === "ok" && invokedAt >= from && invokedAt < to ? (end.at - invokedAt) / 1_000 : [],
+    probing.flatMap(({ invokedAt, end, details: { readUs = 0 } = {} }) =>
+      end.kind === "ok" && invokedAt >= from && invokedAt < to
+        ? (end.at - invokedAt - readUs) / 1_000
+        : [],
     ),
   );
 }

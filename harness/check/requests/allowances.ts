@@ -4,7 +4,7 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import { isServed } from "./answers.ts";
-import type { Reading } from "./readings.ts";
+import { fateOf, type Reading } from "./readings.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 export const WRITE_BACK_MS = 40_000;
@@ -45,12 +45,20 @@ export function promisedOf(
   return promised.some(({ fate }) => fate === "absent") && promised.every(isGone) ? [] : promised;
 }
 
+/** Whether a write without an acknowledgement is half done only in reads with `@allow partial`. */
+export function isAllowedPart(readings: readonly Reading[]): boolean {
+  const promised = readings.filter(({ read }) => read.allows?.partial !== true);
+  return promised.length < readings.length && fateOf(promised, false) !== "half-done";
+}
+
 /** Older writes are held to the promise in every read. Undefined if the file allows no loss. */
 export function allowedLossMsOf(
   reads: readonly Pick<ReadDescription, "allows">[],
 ): number | undefined {
   const limits = reads.flatMap(({ allows }) =>
-    [allows?.lossMs ?? [], allows?.wholeLossMs ?? []].flat(),
+    [allows, ...(allows?.totals ?? [])]
+      .flatMap((it) => it?.lossMs ?? [])
+      .concat(allows?.wholeLossMs ?? []),
   );
   return limits.length === 0 ? undefined : Math.max(...limits);
 }

@@ -15,6 +15,11 @@ export const ROWS = "[*]";
 /** HTTP defines these as "there is no such thing", whatever the body says. */
 const NOT_FOUND: readonly unknown[] = [404, 410];
 
+/** Whether the read can be asked for any write. It then shows that write, however old it is. */
+export function keepsEachWrite({ by }: Pick<ReadDescription, "by">): boolean {
+  return by !== "invariant" && by !== "total" && by !== "latest";
+}
+
 export function meets({ status, holds }: ReadAnswer): boolean {
   return status !== null && holds.every(Boolean);
 }
@@ -68,7 +73,7 @@ export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
   if (!meets(answer) || answer.isUndone) return false;
   if (isServed(answer) && mentionsIn(answer) > echoOf(read)) return true;
   const isEmpty = answer.values.every(({ value }) => value === null);
-  if (read.by === "listing" || (isEmpty && !hasOwnRule(read))) return false;
+  if (read.by === "listing" || read.by === "latest" || (isEmpty && !hasOwnRule(read))) return false;
   const { unwritten, cut } = read.proof;
   if (!cut.every(meets)) return true;
   if (unwritten.length === 0) return hasOwnRule(read) && isServed(answer);

@@ -9,7 +9,15 @@
  */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
 import { countsOf } from "../shared/stats.ts";
-import { echoOf, isNotFound, isServed, meets, mentionsIn, showsWrite } from "./answers.ts";
+import {
+  echoOf,
+  isNotFound,
+  isServed,
+  keepsEachWrite,
+  meets,
+  mentionsIn,
+  showsWrite,
+} from "./answers.ts";
 import { type Difference, differencesOf, isDamage, keyOf } from "./differences.ts";
 import { COUNT, FILLED, isWithin, timesIn, Yardstick } from "./yardstick.ts";
 
@@ -38,7 +46,7 @@ export interface Finding {
 }
 
 /** A variant of new writes is blamed on a fault if the proof would miss it less often than this. */
-const CHANCE_MIN = 0.01;
+export const CHANCE_MIN = 0.01;
 
 export class Comparison {
   readonly read: ReadDescription;
@@ -190,12 +198,15 @@ export class Comparison {
     const { by, proof } = this.read;
     if (answer.status === null) return { fate: "unread", damage: [] };
     if (this.#isComplete(answer)) {
-      const damage = this.#damageOf(answer);
+      // Beside an overwritten value, further rows are its history.
+      const damage = by === "latest" ? [] : this.#damageOf(answer);
       return { fate: damage.length === 0 ? "whole" : "doubled", damage };
     }
     const isGone = isNotFound(answer) && !meets(answer);
     const isUnlisted = by === "listing" && meets(answer) && answer.values.length === 0;
-    if (answer.isUndone || isGone || isUnlisted) return { fate: "absent", damage: [] };
+    const isReplaced = by === "latest" && isServed(answer) && mentionsIn(answer) === 0;
+    if (answer.isUndone || isGone || isUnlisted || isReplaced)
+      return { fate: "absent", damage: [] };
     if (by === "listing" && !meets(answer)) return { fate: "unread", damage: [] };
     if (this.resemblesAny(answer, this.#absent)) return { fate: "absent", damage: [] };
     if (!isServed(answer) && !meets(answer)) return { fate: "unread", damage: [] };
@@ -234,7 +245,7 @@ export class Comparison {
   get showsCopies(): boolean {
     const { by } = this.read;
     const isRow = (path: string): boolean => /\[\*\]$|^\/|\/line$/.test(path);
-    if (by === "invariant" || this.showsRemoval || this.isUnsteady) return false;
+    if (!keepsEachWrite(this.read) || this.showsRemoval || this.isUnsteady) return false;
     return by === "listing" || this.usual.paths.some(isRow) || this.#hasOwnPaths;
   }
 

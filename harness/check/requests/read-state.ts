@@ -28,9 +28,11 @@ export function isStalled(comparison: Comparison): boolean {
 export function whyMissesAreDoubted(comparison: Comparison): string | undefined {
   const { read } = comparison;
   const { gaveUpMs, size } = read.notes;
-  const { newWrite, afterLogin, fresh, young } = read.controls;
+  const { newWrite, afterLogin, proven, fresh, young } = read.controls;
   if (gaveUpMs !== undefined)
     return `writes were still appearing after ${gaveUpMs / 1_000} s: raise --workload-option drainMs, or lower --rate`;
+  if (read.by === "latest" && !proven.every((answer) => showsWrite(answer, read)))
+    return "the read also misses the last write without a fault, so something else may overwrite the value";
   const limit = sizeLimitOf(read);
   if (limit !== undefined) return limit;
   const hasTrace = (answer: ReadAnswer): boolean =>

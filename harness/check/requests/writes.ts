@@ -4,7 +4,11 @@
  */
 import { unpackReads } from "../../record/packed-reads.ts";
 import type { ReadDescription, RecordedReadBack } from "../../record/request-details.ts";
+import type { RecordedTotals } from "../../record/totals.ts";
+import type { Micros } from "../../record/types.ts";
+import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
+import { findingsOf, isSettled, type LoadWrite } from "../totals/findings.ts";
 import type { Comparison, Fate } from "./comparison.ts";
 import { FinalRead, fateOf, patternOf, type Reading } from "./readings.ts";
 
@@ -23,11 +27,15 @@ export interface TracedWrite {
 }
 
 export interface WriteTable
-  extends Pick<RecordedReadBack, "retriedToEnd" | "readAt" | "exchanges"> {
+  extends Pick<RecordedReadBack, "retriedToEnd" | "readAt" | "exchanges" | "totals"> {
   readonly comparisons: readonly Comparison[];
   readonly writes: readonly TracedWrite[];
   /** The operation of the read-back. */
   readonly operation: Operation;
+  /** When the writes that did not succeed ended. */
+  readonly failures: readonly Micros[];
+  /** By the totals, at least this many of the writes that no read follows are not stored. */
+  readonly absentByTotals: number;
 }
 
 const unpacked = new WeakMap<RecordedReadBack, readonly FinalRead[]>();
@@ -42,14 +50,15 @@ export function tableOf(operations: readonly Operation[]): WriteTable | undefine
   if (operation === undefined) return undefined;
   // Clients at two sites each read their own writes back.
   const reads = readBacks.flatMap(readsIn);
+  const comparisons = reads.map(({ comparison }) => comparison);
+  const refusals = readBacks.flatMap((readBack) => readBack.refusals);
+  const totals = readBacks[0]?.totals;
   const table = {
-    comparisons: reads.map(({ comparison }) => comparison),
-    writes: join(
-      operations,
-      reads,
-      readBacks.flatMap(({ refusals }) => refusals),
-    ),
+    comparisons,
+    ...decidedBy(totals, comparisons, join(operations, reads, refusals)),
+    ...(totals && { totals }),
     operation,
+    failures: failureTimesOf(operations),
     retriedToEnd: readBacks.flatMap(({ retriedToEnd }) => retriedToEnd),
     readAt: readBacks[0]?.readAt ?? null,
     exchanges: Object.fromEntries(readBacks.flatMap(({ exchanges }) => Object.entries(exchanges))),
@@ -61,6 +70,37 @@ export function tableOf(operations: readonly Operation[]): WriteTable | undefine
 /** The reads of a request file. Empty where `tableOf` has no table. */
 export function readsOf(operations: readonly Operation[]): readonly ReadDescription[] {
   return tableOf(operations)?.comparisons.map(({ read }) => read) ?? [];
+}
+
+/** A write as the rule for totals takes it. */
+export function loadWriteOf(write: TracedWrite, ageMs?: number): LoadWrite {
+  const { isAcknowledged, isRetried, attempts, readings, isLikeRefusal } = write;
+  const isCut = attempts.every(({ details }) => details?.isCut);
+  const fate = readings.length === 0 ? fateOf(readings, isAcknowledged) : write.fate;
+  const hasRemains = isLikeRefusal || readings.some(({ answer }) => answer.isUndone);
+  return { isAcknowledged, isRetried, isCut, fate, hasRemains, ageMs };
+}
+
+/** The totals decide the writes that no read follows, if they have all of those or none. */
+function decidedBy(
+  totals: RecordedTotals | undefined,
+  comparisons: readonly Comparison[],
+  writes: readonly TracedWrite[],
+): Pick<WriteTable, "writes" | "absentByTotals"> {
+  const reads = comparisons.map(({ read }) => read);
+  const load = totals === undefined ? [] : writes.map((write) => loadWriteOf(write));
+  const found = totals && findingsOf(totals, reads, load);
+  if (found === undefined || !isSettled(found)) return { writes, absentByTotals: 0 };
+  const { agreed, byReads } = found;
+  const isUnread = ({ fate, readings }: TracedWrite): boolean =>
+    fate === "unread" && readings.length === 0;
+  const absentByTotals = Math.max(
+    0,
+    writes.filter(isUnread).length - (agreed.most - byReads.least),
+  );
+  const ofAll: Fate = agreed.least === byReads.most ? "whole" : "unread";
+  const fate = agreed.most === byReads.least ? "absent" : ofAll;
+  return { writes: writes.map((it) => (isUnread(it) ? { ...it, fate } : it)), absentByTotals };
 }
 
 function readsIn(readBack: RecordedReadBack): readonly FinalRead[] {

@@ -6,6 +6,7 @@ import { endedAtOf } from "../durability/loss-age.ts";
 import { type FilesFinding, hasDamagedFile } from "../native/lost-files.ts";
 import { allowLineFor, isWhollyAbsent } from "../requests/allowances.ts";
 import { meets, showsWrite } from "../requests/answers.ts";
+import type { Finding } from "../requests/comparison.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { isDoubled, isMiss, isThere, type Reading } from "../requests/readings.ts";
 import { type SurvivorFinding, survivorRemedyOf } from "./survivors.ts";
@@ -83,6 +84,10 @@ export function remedyFor(
   return "Reply only after the write is committed. The run does not show where it was lost, so look for a buffer or a queue in memory.";
 }
 
+function hasPart({ fate }: Finding): boolean {
+  return fate !== "absent" && fate !== "unread";
+}
+
 /** Undefined if no line would settle the check. */
 export function allowFor(
   example: Case,
@@ -105,8 +110,9 @@ export function allowFor(
       line: "# @allow duplicates",
       above: placesOf(own, isDoubled),
     };
-  // A half-done write is a bug of its own, unless it comes from the loss that users may accept.
-  if (check === "atomicity" && !(files && isExplainedBy(files, example))) return undefined;
+  // Unless it comes from a loss, the reads that keep a part of it are the exception.
+  if (check === "atomicity" && !(files && isExplainedBy(files, example)))
+    return isUndone ? undefined : { line: "# @allow partial", above: placesOf(own, hasPart) };
   const missing = new Set(
     own.flatMap(({ write }) => write.readings.filter(isMiss).map(({ comparison }) => comparison)),
   );

@@ -10,7 +10,7 @@ import { copiesIn } from "../durability/duplicates.ts";
 import { endedAtOf } from "../durability/loss-age.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { aimedValueOf, aimOf, describeAim } from "../native/aimed-crash.ts";
-import { filesFindingOf } from "../native/lost-files.ts";
+import { filesFindingOf, suspectFilesOf } from "../native/lost-files.ts";
 import { unmetBy } from "../requests/answers.ts";
 import type { Comparison } from "../requests/comparison.ts";
 import { errorOf, hasTrace, isDoubled, isMiss, type Reading } from "../requests/readings.ts";
@@ -18,9 +18,11 @@ import { describeParts } from "../requests/wording.ts";
 import { tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted, grouped } from "../shared/wording.ts";
+import { runTotalsOf } from "../totals/run-totals.ts";
 import { logAround } from "./fault-logs.ts";
 import { allowFor, INVARIANT_REMEDY, remedyFor } from "./remedies.ts";
 import { survivorFindingOf } from "./survivors.ts";
+import { storiesOfTotals } from "./totals.ts";
 import { undoneLinesFor } from "./undone.ts";
 
 /** A story gives this many differences of each read. */
@@ -38,7 +40,7 @@ export function storiesOf(
   const failed = checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name);
   if (table === undefined || failed.length === 0) return [];
   const reads = table.comparisons.map(({ read }) => read);
-  const cases = casesOf(table, operations, events).filter((it) => !it.isAllowed);
+  const cases = casesOf(table, events).filter((it) => !it.isAllowed);
   const quoted = new Map(Object.entries(table.exchanges));
   const files = filesFindingOf(events, checkWrites(operations));
   const ofWrites = (["durability", "atomicity", "duplicates", "retries"] as const).flatMap(
@@ -76,7 +78,16 @@ export function storiesOf(
     },
   );
   const broken = table.comparisons.filter(({ read }) => breaksInvariant(read)).slice(0, 1);
-  return [...ofWrites, ...(failed.includes("consistency") ? broken.flatMap(ofInvariant) : [])];
+  const totals = runTotalsOf(table, events);
+  const suspected = totals?.short.length
+    ? suspectFilesOf(events, checkWrites(operations))
+    : undefined;
+  const ofTotals = totals === undefined ? [] : storiesOfTotals(totals, reads, files ?? suspected);
+  return [
+    ...ofWrites,
+    ...ofTotals.filter(({ check }) => failed.includes(check)),
+    ...(failed.includes("consistency") ? broken.flatMap(ofInvariant) : []),
+  ];
 }
 
 function stateOf({ check, write }: Case): string {

@@ -24,6 +24,7 @@ export class Crowd {
   readonly #clock: Pick<Clock, "now">;
   readonly #timeoutUs: Micros;
   readonly #write: Write;
+  readonly #clientsMax: number;
   #isOn = false;
   #clients = 0;
   #failures = 0;
@@ -31,7 +32,13 @@ export class Crowd {
   #inFlight = 0;
 
   /** @param write sends one write, and reports its end */
-  constructor(clock: Pick<Clock, "now">, timeoutUs: Micros, write: Write) {
+  constructor(
+    clock: Pick<Clock, "now">,
+    timeoutUs: Micros,
+    write: Write,
+    clientsMax: number = CLIENTS.quick,
+  ) {
+    this.#clientsMax = clientsMax;
     this.#clock = clock;
     this.#timeoutUs = timeoutUs;
     this.#write = write;
@@ -66,7 +73,7 @@ export class Crowd {
   #ended(isServed: boolean, tookUs: Micros): void {
     this.#inFlight -= 1;
     if (isServed) {
-      const wanted = Math.min(this.#clientsFor(tookUs), CLIENTS.quick - this.#failures);
+      const wanted = Math.min(this.#clientsFor(tookUs), this.#clientsMax - this.#failures);
       this.#replies += 1;
       this.#clients += Math.sign(wanted - this.#clients);
     } else {

@@ -9,7 +9,7 @@ import { PROBE_PERIOD_US } from "./probe.ts";
 export interface ProbePace {
   readonly periodUs: number;
   readonly timeoutMs: number | undefined;
-  /** Under an emulator, the most writes that one probe may have open. */
+  /** The most writes that one probe may have open. */
   readonly openMax?: number;
 }
 
@@ -21,6 +21,20 @@ interface Setting {
   readonly beganAt: Micros;
   readonly deadline: Micros;
   readonly isClosed: () => boolean;
+}
+
+/** A write that waits for its turn has this multiple of its usual time before the next is due. */
+const TURN_FACTOR = 2;
+
+/** @param turnMs how long a write takes, if writes must go one at a time */
+export function oneAtATime(
+  pace: ProbePace,
+  turnMs: number | undefined,
+  probes: number,
+): ProbePace & { readonly crowdMax?: number } {
+  if (turnMs === undefined) return pace;
+  const periodUs = Math.max(pace.periodUs, Math.ceil(1_000 * turnMs * TURN_FACTOR * probes));
+  return { ...pace, periodUs, openMax: 1, crowdMax: 1 };
 }
 
 /**

@@ -46,6 +46,8 @@ export interface ProbeOptions extends Pick<LoneSender, "aimedAt"> {
   readonly openMax?: number | undefined;
   /** The clients' timeout. Absent if they only ping, since a crowd would then show nothing. */
   readonly crowdTimeoutUs?: Micros | undefined;
+  /** The most clients of the crowd. */
+  readonly crowdMax?: number | undefined;
   /** The operation of each slot. */
   readonly choose: (slot: number) => Choice;
   /** Called on each wake-up with its lateness. */
@@ -87,7 +89,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const burst = new BurstPacer(clock, options.burst);
   // Its writes are no probes: they would distort the availability and the latencies.
   const crowd = crowdTimeoutUs
-    ? new Crowd(clock, crowdTimeoutUs, (end) => send("load", end))
+    ? new Crowd(clock, crowdTimeoutUs, (end) => send("load", end), options.crowdMax)
     : null;
   const issue = (): void => {
     if (!hasOpened() || lone.isPaused || open?.skipsSlot() === true) return;

@@ -25,18 +25,18 @@ import { recordOf, recordReadBack } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
 import { Suspects } from "./read-back/suspects.ts";
 import { Application } from "./sending/application.ts";
+import { readAfterSources } from "./sending/chained-reads.ts";
+import { DRAIN_MS } from "./sending/drain.ts";
+import { Inquiry } from "./sending/inquiry.ts";
 import { LAG_MS, READ_TIMEOUT_MS, type Reader } from "./sending/reader.ts";
 import type { SetupRecord } from "./sending/setup-record.ts";
+import { Turns } from "./sending/turns.ts";
 import type { Write } from "./sending/write.ts";
 import { Writer } from "./sending/writer.ts";
 import type { RequestFile } from "./syntax/file.ts";
 import type { Read } from "./syntax/request.ts";
+import { asLoadWrite, COUNT_TIMEOUT_MS, LoadTotals } from "./totals/load-totals.ts";
 
-/**
- * How long to wait for missing writes after the faults. BullMQ redelivers a job after up to 60 s,
- * and SQS, JetStream and Kafka after 30 to 45 s.
- */
-export const DRAIN_MS = 70_000;
 /** Each write stores something, so it costs more than a request to a plain URL. */
 export const PERIOD_MS = 20;
 /** Bounds the memory of a load that only writes. */
@@ -82,6 +82,7 @@ export class RequestLoad {
   readonly #givenDrainMs: number | undefined;
   readonly #drainMs: number;
   readonly #writer: Writer;
+  readonly #totals: LoadTotals;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
   readonly #aimedIds = new Set<number>();
@@ -111,6 +112,8 @@ export class RequestLoad {
     this.#givenDrainMs = given === undefined ? undefined : Number(given);
     this.#drainMs = this.#givenDrainMs ?? DRAIN_MS;
     this.#reader = this.#readerOf(this.#known.application, target);
+    const counting = this.#readerOf(this.#known.application, target, COUNT_TIMEOUT_MS);
+    this.#totals = new LoadTotals(this.#reader, counting);
     this.#writer = new Writer({
       reader: this.#reader,
       clock,
@@ -128,10 +131,20 @@ export class RequestLoad {
     });
   }
 
-  get #listings(): readonly Read[] {
+  /** How long a write takes with its reads. Undefined unless writes must go one at a time. */
+  get turnMs(): number | undefined {
+    return this.#known.application.lessons.turnMs;
+  }
+
+  /** Whether the writes of another load would spoil its checks. */
+  get isExclusive(): boolean {
+    return this.turnMs !== undefined || this.#known.application.lessons.totals !== undefined;
+  }
+
+  #readsBy(kind: Read["by"]): readonly Read[] {
     const { application } = this.#reader;
     return application.file.reads.filter(
-      (read) => application.habitsOf(read).description.by === "listing",
+      (read) => application.habitsOf(read).description.by === kind,
     );
   }
 
@@ -147,22 +160,26 @@ export class RequestLoad {
     // A cold emulator may need a minute for a login, and a setup may not be repeatable.
     const reader =
       warmsEmulator === true ? this.#readerOf(known.application, target, readyMs) : this.#reader;
-    const firstTest = earlierSetup?.lessons === undefined ? prove : confirm;
+    const isNew = !known.isProven && earlierSetup?.lessons === undefined;
     try {
-      await (known.isProven ? firstWrite : firstTest)(reader, readyMs, onProgress);
+      if (isNew) await prove(reader, readyMs, () => this.#totals.learn(), onProgress);
+      else await (known.isProven ? firstWrite : confirm)(reader, readyMs, onProgress);
       known.isProven = true;
+      await this.#totals.start();
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }
     this.#renewalsBefore = known.application.renewals;
     this.#provedAtMs = reader.now();
+    const latest = this.#readsBy("latest").map((read) => new Inquiry(this.#reader, read));
+    if (latest.length > 0) this.#writer.turns = new Turns(this.#reader, latest, this.#writer);
     // An emulated VM has no time to spare for more reads.
     if (onProgress !== undefined && warmsEmulator !== true)
       this.#suspects = new Suspects(this.#reader, this.#writer, onProgress);
     if (target.deployment?.startCopy !== undefined) return;
     // At Level 3 a read survives a crash, and one that is given up would still keep the VM busy.
     const timeoutMs = warmsEmulator === true ? undefined : WATCH_TIMEOUT_MS;
-    for (const read of this.#listings) {
+    for (const read of this.#readsBy("listing")) {
       const watcher = this.#readerOf(known.application, target, timeoutMs);
       this.#watches.set(read, new ListingWatch(watcher, read));
     }
@@ -176,6 +193,7 @@ export class RequestLoad {
 
   /** The probe's next operation. */
   choose(): Choice {
+    this.#totals.noteLoad();
     return this.#reader.application.file.reads.length === 0 ? PING : this.#choiceOf(nextId());
   }
 
@@ -216,7 +234,7 @@ export class RequestLoad {
       if (read === undefined || write === undefined)
         return { kind: "fail", error: "there is no write to read" };
       this.#read.push(write);
-      const { failure } = await application.read(via, read, write);
+      const { failure } = await readAfterSources({ application, via }, read, write);
       return failure ?? { kind: "ok", value: null };
     });
   }
@@ -242,29 +260,41 @@ export class RequestLoad {
     const { application } = this.#reader;
     if (application.file.reads.length === 0) return;
     const loadMs = this.#reader.now() - this.#provedAtMs;
-    await this.#writer.outlastLocks(onProgress);
+    const writer = this.#writer;
+    await writer.outlastLocks(onProgress);
+    await writer.turns?.finish();
+    const lastFaultMs = lastFaultAt / 1_000;
+    const times = { drainMs: this.#drainMs, readyMs: this.#readyMs, lastFaultMs, loadMs };
     const readBack = new ReadBack({
+      ...times,
       reader: this.#reader,
-      writer: this.#writer,
-      drainMs: this.#drainMs,
+      writer,
       isDrainGiven: this.#givenDrainMs !== undefined,
-      lastFaultMs: lastFaultAt / 1_000,
-      loadMs,
-      readyMs: this.#readyMs,
       renewalsBefore: this.#renewalsBefore,
       watches: this.#watches,
       withCopy: this.#withCopy,
       onProgress,
     });
+    const totals = this.#totals.finalOf({
+      ...times,
+      beforeFaults: writer.beforeFaults,
+      load: () => writer.sent.map((write) => asLoadWrite(write, readBack)),
+      repeatFault: this.#setting.target.repeatFault,
+      onProgress,
+      onWait: (leftMs, what) => readBack.reportWait(leftMs, what),
+    });
     const { renewals } = application;
+    await totals?.begin();
     await readBack.run();
-    const { failuresMs } = this.#writer;
-    const exchanges = await quoteExamples(readBack, this.#reader, failuresMs, this.#aimedIds);
+    await totals?.settle();
+    const exchanges = await quoteExamples(readBack, this.#reader, writer, this.#aimedIds);
     const retriedToEnd = readBack.retriedToEnd.map(({ id }) => `${id}`);
-    const recorded = recordOf(readBack, { exchanges, retriedToEnd });
-    this.#writer.close();
-    // This writes too, so it comes after the reads.
+    const ofReads = recordOf(readBack, writer, { exchanges, retriedToEnd });
+    writer.close();
+    // These write too, so they come after the reads.
     const hasEndedLogin = await this.#hasEndedLogin(renewals);
+    await totals?.control();
+    const recorded = { ...ofReads, ...(totals && { totals: totals.recorded }) };
     if (!this.#isClosed)
       recordReadBack(slot, { readBack: recorded, ...(hasEndedLogin && { hasEndedLogin }) });
   }

@@ -3,7 +3,13 @@
  * succeed, and each read must tell it from an absent one, or state an invariant that holds. What
  * each read replied is the yardstick for its replies after the faults.
  */
-import { hasOwnRule, meets, mentionsIn, USUAL_STATUS } from "../../../check/requests/answers.ts";
+import {
+  hasOwnRule,
+  keepsEachWrite,
+  meets,
+  mentionsIn,
+  USUAL_STATUS,
+} from "../../../check/requests/answers.ts";
 import { Comparison } from "../../../check/requests/comparison.ts";
 import type { ReadAnswer } from "../../../record/request-details.ts";
 import { HarnessError } from "../../../support/errors.ts";
@@ -19,14 +25,27 @@ import { allowLinesOf } from "../syntax/allowances.ts";
 import { unmatchedRules } from "../syntax/expectations.ts";
 import { entriesOf, jsonOf } from "../syntax/json.ts";
 import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
+import { numbersIn } from "../syntax/totals.ts";
 import { CORRECT, firstWrite, firstWriteToCluster, type Progress } from "./first-write.ts";
-import { describePurpose } from "./purpose.ts";
+import { learnOverwrites } from "./overwrites.ts";
+import { describePurposes, requirePurpose } from "./purpose.ts";
 import { learnRefusals } from "./refusals.ts";
 import { refusal } from "./transcript.ts";
 import { learnWhole } from "./whole-writes.ts";
 
-/** @throws HarnessError as `firstWrite` does */
-export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
+/** A reply may also have a clock, so the refusal of a moving number offers a few paths. */
+const SUGGESTED_MAX = 3;
+
+/**
+ * @param learnTotals it is called once the first writes have created what all writes share
+ * @throws HarnessError as `firstWrite` does
+ */
+export async function prove(
+  reader: Reader,
+  readyMs: number,
+  learnTotals: () => Promise<void>,
+  onProgress?: Progress,
+): Promise<void> {
   const { application } = reader;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
@@ -36,30 +55,38 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   if (all.length === 0 || first === null) return;
   onSlowStep?.("testing that the reads find the writes");
   const cut = await sendCutWrite(reader);
-  // In a queue, this write comes after the cut one.
-  const later = cut === undefined ? first : await firstWrite(reader, readyMs);
+  await learnTotals();
+  // In a queue, this write comes after the cut one. It also has to be the latest.
+  const isLast = cut === undefined && application.lessons.totals === undefined;
+  const later = isLast ? first : await firstWrite(reader, readyMs);
   if (later === null) return;
-  for (const inquiry of all) inquiry.watch([later]);
-  await Promise.all(all.map((inquiry) => learnUnwritten(inquiry, later)));
-  const found = await findWrite({ reader, inquiries: all }, later, readyMs);
+  const asked = all.filter(({ read }) => read.by !== "total");
+  for (const inquiry of asked) inquiry.watch([later]);
+  await Promise.all(asked.map((inquiry) => learnUnwritten(inquiry, later)));
+  const found = await findWrite({ reader, inquiries: asked }, later, readyMs);
   if (found === null) return;
   // The first write may have created the index or table, which changes the reply for an unknown id.
-  const seeing = all.filter((inquiry) => inquiry.shows(found));
+  const seeing = asked.filter((inquiry) => inquiry.shows(found));
   await Promise.all(seeing.map((inquiry) => learnUnwritten(inquiry, found)));
   const write = await findWrite({ reader, inquiries: seeing }, found, readyMs);
   if (write === null) return;
-  for (const { habits } of all.filter((inquiry) => !inquiry.shows(write)))
-    habits.description = { ...habits.description, by: "invariant" };
+  for (const inquiry of all.filter((it) => !it.shows(write)))
+    inquiry.habits.description = {
+      ...inquiry.description,
+      by: statesInvariant(inquiry) ? "invariant" : "total",
+    };
   application.lessons.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
   application.lessons.isDeferred = write.reply?.status === 202;
   const tracing = (): Wait => ({ reader, inquiries: all.filter(isTracing) });
+  await learnOverwrites(tracing(), write);
   await learnRedirect(tracing(), write, readyMs);
   await learnWhole(tracing(), write);
   if (cut !== undefined) await Promise.all(tracing().inquiries.map((it) => learnCut(it, cut)));
   await requireInvariants(reader, all);
   for (const inquiry of all) await noteExample(reader, inquiry);
   const comparisons = all.map(({ description }) => new Comparison(description));
-  for (const comparison of comparisons) onProgress?.(describePurpose(comparison, comparisons));
+  for (const line of describePurposes(comparisons, application)) onProgress?.(line);
+  requirePurpose(reader, comparisons);
 }
 
 /**
@@ -89,17 +116,18 @@ export async function confirm(
 }
 
 export function isTracing({ description }: Inquiry): boolean {
-  return description.by !== "invariant";
+  return keepsEachWrite(description);
 }
 
 /** A read with an `@expect` that follows no single write. It may be a listing too. */
 export function statesInvariant({ read, description }: Inquiry): boolean {
-  return read.by === "listing" && hasOwnRule(description);
+  return read.ownParts.length === 0 && hasOwnRule(description);
 }
 
 async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
   const { read } = inquiry;
-  const [line] = isTracing(inquiry) ? [] : allowLinesOf(read.block);
+  const { by } = inquiry.description;
+  const [line] = by === "invariant" && !read.totals ? allowLinesOf(read.block) : [];
   if (line !== undefined)
     throw refusal(
       reader,
@@ -107,6 +135,7 @@ async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
       [],
       "Remove the @allow.",
     );
+  if (by === "total" || by === "latest") return;
   const write = isTracing(inquiry)
     ? reader.application.provenWrites.find((it) => inquiry.shows(it))
     : NO_WRITE;
@@ -161,12 +190,13 @@ async function learnCut(inquiry: Inquiry, write: Write): Promise<void> {
 async function findWrite(wait: Wait, first: Exchange, readyMs: number): Promise<Exchange | null> {
   const { reader, inquiries } = wait;
   if ((await missesOf(wait, first)).length === 0) return first;
+  const before = new Map(inquiries.map((inquiry) => [inquiry, inquiry.last]));
   const second = await firstWrite(reader, readyMs);
   if (second === null) return null;
   await Promise.all(inquiries.map((inquiry) => learnUnwritten(inquiry, second)));
   const [miss] = await missesOf(wait, second);
   if (miss === undefined) return second;
-  throw notFound(reader, miss, second);
+  throw movingNumber(reader, miss, before.get(miss)) ?? notFound(reader, miss, second);
 }
 
 /** False for JSON that has only strings, numbers and booleans. It cannot become a listing. */
@@ -177,15 +207,19 @@ function canList(reply: { readonly body: string }): boolean {
 
 /** The reads that should find the write, and do not. */
 async function missesOf(wait: Wait, write: Write): Promise<readonly Inquiry[]> {
-  const { cutWrite } = wait.reader.application;
+  const { cutWrite, lessons } = wait.reader.application;
   const mayBeInvariant = (inquiry: Inquiry): boolean =>
-    statesInvariant(inquiry) && inquiry.description.proof.whole.length === 0;
+    (statesInvariant(inquiry) || inquiry.read.totals !== undefined) &&
+    inquiry.description.proof.whole.length === 0;
   await drain(wait, (inquiry) => {
     // A deletion differs only from the write without its last request.
     const cut = cutWrite && inquiry.answers.get(cutWrite.id);
     if (cut?.status) inquiry.learn({ cut: [cut] });
     const { reply, failure } = inquiry.last ?? {};
-    const cannotList = mayBeInvariant(inquiry) && !failure && reply && !canList(reply);
+    // Totals that move at once leave no reason to wait for a listing.
+    const isPrompt = inquiry.read.totals !== undefined && lessons.totals?.lagMs === 0;
+    const cannotList =
+      mayBeInvariant(inquiry) && !failure && reply && (isPrompt || !canList(reply));
     if (inquiry.shows(write) || cannotList) return [];
     return cutWrite !== undefined && inquiry.canAsk(cutWrite) ? [cutWrite, write] : [write];
   });
@@ -201,6 +235,27 @@ async function requireInvariants(reader: Reader, all: readonly Inquiry[]): Promi
   const why = `${broken.read.at}: the invariant of ${broken.read.name} does not hold before any fault (${broken.last?.failure?.error})`;
   const hint = "It must hold whenever no write is under way. Correct the request or its @expect.";
   throw refusal(reader, why, [broken.last], hint);
+}
+
+/** Undefined unless one more write has moved a number in a reply that is the same for all writes. */
+function movingNumber(
+  reader: Reader,
+  { read, last }: Inquiry,
+  before: Exchange | null | undefined,
+): HarnessError | undefined {
+  const numbersOf = (exchange?: Exchange | null): ReadonlyMap<string, number> =>
+    new Map(exchange?.reply && !exchange.failure ? numbersIn(jsonOf(exchange.reply)) : []);
+  const earlier = numbersOf(before);
+  const moved = [...numbersOf(last)].filter(
+    ([path, value]) => (earlier.get(path) ?? value) !== value,
+  );
+  // A listing whose page is full has such a number too, but also names writes.
+  const isListing = idsIn(last?.reply?.body ?? "").length > 0;
+  if (read.by !== "listing" || isListing || moved.length === 0) return undefined;
+  const why = `${read.at}: the read shows no single write, but ${moved[0]?.[0]} has moved with the last one`;
+  const lines = moved.slice(0, SUGGESTED_MAX).map(([path]) => `# @total ${path}`);
+  const hint = `Put ${lines.join(" or ")} above the read, if each write moves it by the same step.`;
+  return refusal(reader, why, [before ?? null, last], hint);
 }
 
 function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessError {

@@ -41,7 +41,7 @@ async function readStatuses(
   write: Exchange,
 ): Promise<number[]> {
   const exchanges: Exchange[] = [];
-  for (const read of application.file.reads) {
+  for (const read of application.file.reads.filter(({ command }) => command === undefined)) {
     if ((await application.readIn(via, read, write)).failure !== null) continue;
     for (const session of strangers)
       exchanges.push(await application.readIn(via, read, write, session));

@@ -2,6 +2,7 @@
  * Learns how each read of a `.http` request file replies for whole writes, and which stages they
  * pass. A page that shows other writes too, as a listing does, must also hold a burst of them.
  */
+import { keepsEachWrite } from "../../../check/requests/answers.ts";
 import type { ReadAnswer } from "../../../record/request-details.ts";
 import type { HarnessError } from "../../../support/errors.ts";
 import { idsIn } from "../ids.ts";
@@ -33,7 +34,7 @@ export async function learnWhole(wait: Wait, first: Write): Promise<void> {
   await askAll(inquiries, () => sample);
   await awaitShown(wait, sample);
   for (const inquiry of inquiries) await requireRoom(reader, inquiry, sample);
-  const used = inquiries.filter(({ description }) => description.by !== "invariant");
+  const used = inquiries.filter(({ description }) => keepsEachWrite(description));
   application.provenWrites = sample.filter((write) => used.every((it) => it.shows(write)));
   application.provenAtMs = beganAt;
   for (const inquiry of used) {
@@ -108,7 +109,7 @@ async function writeSample(wait: Wait, first: Write): Promise<readonly Write[]> 
   return [...writes, ...acknowledged];
 }
 
-/** A read with a rule of its own that lists only some writes is an invariant and no listing. */
+/** A read that lists only some writes is no listing, but may have an invariant or totals. */
 async function requireRoom(
   reader: Reader,
   inquiry: Inquiry,
@@ -124,18 +125,19 @@ async function requireRoom(
   if (shown.length > 0 && another.length > 0 && hasKeptAll) return;
   const { read, habits } = inquiry;
   const hasCompany = reader.application.file.reads.length > 1;
-  if (read.by === "listing" && read.rules.length > 1 && hasCompany) {
-    habits.description = { ...habits.description, by: "invariant" };
+  const hasRule = read.rules.length > 1;
+  if (read.by === "listing" && ((hasRule && hasCompany) || read.totals !== undefined)) {
+    habits.description = { ...habits.description, by: hasRule ? "invariant" : "total" };
     return;
   }
   throw tooFew(reader, inquiry, shown.length, sample.length);
 }
 
 function tooFew(reader: Reader, { read, last }: Inquiry, shown: number, all: number): HarnessError {
-  if (shown <= 1) {
-    const why = `${read.at}: each write replaces the one before, and a request file cannot check that`;
+  if (shown <= 1 && read.by !== "listing") {
+    const why = `${read.at}: each write replaces the one before, but this read asks for one write`;
     const hint =
-      "Let each write store something of its own under {{id}}. To check one value that is overwritten, write a workload module (docs/guides/extending.md).";
+      "To check a value that is overwritten, use neither {{id}} nor the write's reply in the read.";
     return refusal(reader, why, [last], hint);
   }
   const why = `${read.at}: without any fault, the read lists only ${shown} of ${all} writes`;

@@ -8,6 +8,7 @@ import type { QuotedExchange } from "../../../record/story.ts";
 import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
+import type { Writer } from "../sending/writer.ts";
 import type { ReadBack } from "./final-reads.ts";
 
 type Examples = RecordedReadBack["exchanges"];
@@ -18,15 +19,16 @@ const EXAMPLES_MAX = 30;
 
 /**
  * The first writes of each kind. Each is read once more for its quote.
- * @param failuresMs when writes have failed, which tells how old a write was at the next outage
  * @param aimedIds the writes that faults were aimed at. They come first, as kinds of their own
  */
 export async function quoteExamples(
   done: ReadBack,
   reader: Reader,
-  failuresMs: readonly number[],
+  writer: Writer,
   aimedIds: ReadonlySet<number>,
 ): Promise<Examples> {
+  // These tell how old a write was at the next outage.
+  const { failuresMs } = writer;
   const byKind = new Map<string, Write[]>();
   const allowsLoss = allowedLossMsOf(reader.application.file.reads) !== undefined;
   const ageOf = ({ atMs = Number.POSITIVE_INFINITY }: Write): number =>
@@ -60,6 +62,10 @@ export async function quoteExamples(
         reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
     }
     examples[write.id] = { sent: (write.log ?? []).map((it) => quote(it, reader)), reads };
+  }
+  for (const [id, reads] of writer.turns?.quotes ?? []) {
+    const sent = (writer.writeOf(id).log ?? []).map((it) => quote(it, reader));
+    examples[id] = { sent, reads: [...reads, ...(examples[id]?.reads ?? [])] };
   }
   return examples;
 }

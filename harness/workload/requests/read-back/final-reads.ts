@@ -147,9 +147,11 @@ export class ReadBack {
     const comparisons = this.#tracing.map((inquiry) => this.references.comparisonOf(inquiry));
     const isWatched =
       comparisons.some((it) => it.showsCopies && !it.read.allows?.duplicates) ||
+      this.inquiries.some(({ read }) => read.totals !== undefined && !read.allows?.duplicates) ||
       this.inquiries.some(({ read }) => read.expectation.conditions.some((it) => it.isOfNumber));
+    const { isDeferred, totals } = this.#reader.application.lessons;
     const hasLaterWork =
-      this.#reader.application.lessons.isDeferred || comparisons.some((it) => it.hasStages);
+      isDeferred || Boolean(totals?.lagMs) || comparisons.some((it) => it.hasStages);
     return isWatched && (isDrainGiven || hasLaterWork) ? lastFaultMs + drainMs : 0;
   }
 
@@ -176,7 +178,7 @@ export class ReadBack {
     for (const inquiry of byId) inquiry.onRead = undefined;
     await askAll(this.inquiries.filter(statesInvariant), () => [NO_WRITE]);
     if (!isFirst && this.unsettled().every(({ id }) => this.#givenUp.has(id))) return;
-    await this.references.age(writes, (leftMs) => this.#reportWait(leftMs, "new writes"));
+    await this.references.age(writes, (leftMs) => this.reportWait(leftMs, "new writes"));
     // The last writes were young, and a page may show a random entry.
     await askAll(this.inquiries, this.#pendingAmong(this.unsettled()));
   }
@@ -235,7 +237,7 @@ export class ReadBack {
         hasInvariant && "an invariant",
       ];
       hasWaited ||= awaited.length > 0;
-      this.#reportWait(leftMs, what.filter(Boolean).join(" and "));
+      this.reportWait(leftMs, what.filter(Boolean).join(" and "));
     };
     const wait = { reader, inquiries: this.inquiries, patienceMs: drainMs, prepare, onWait };
     this.#hasRunOut = !(await drain(wait, pending));
@@ -274,7 +276,7 @@ export class ReadBack {
     return references.count > before;
   }
 
-  #reportWait(leftMs: number, what: string): void {
+  reportWait(leftMs: number, what: string): void {
     this.#report(`waiting up to ${Math.ceil(leftMs / 1_000)} s for ${what} to settle`);
   }
 

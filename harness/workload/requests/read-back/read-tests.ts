@@ -43,9 +43,11 @@ export class ReadTests {
     const { listing, hasDisplaced, description, last } = inquiry;
     const atRest = statesInvariant(inquiry) ? inquiry.answersFor([NO_WRITE]) : [];
     const written = this.#newWrite === undefined ? [] : [this.#newWrite];
-    const newWrite = isTracing(inquiry)
+    const asksForNew = isTracing(inquiry) || description.by === "latest";
+    // Any other read only records that there was a new write.
+    const newWrite = asksForNew
       ? inquiry.answersFor(written)
-      : atRest.slice(0, written.length);
+      : [atRest[0] ?? NO_REPLY].slice(0, written.length);
     const afterLogin = [this.#afterLogin.get(inquiry) ?? []].flat();
     const size = { rows: listing.rows, entries: entriesIn(listing) };
     const notes = {
@@ -63,13 +65,16 @@ export class ReadTests {
    */
   async run(isNeeded: boolean, pending: Pending): Promise<void> {
     const tracing = this.#inquiries.filter(isTracing);
+    const latest = this.#inquiries.filter(({ description }) => description.by === "latest");
     this.#newWrite = this.#references.firstWrite;
-    if (!isNeeded) return;
-    const first = await this.#writeNew(tracing);
+    if (!isNeeded && latest.length === 0) return;
+    const first = await this.#writeNew([...tracing, ...latest]);
     // An application that drops a few writes has not stalled.
     const isDropped = (inquiry: Inquiry): boolean =>
       first !== undefined && !inquiry.shows(first) && this.#references.isShownBy(inquiry);
-    const newWrite = tracing.some(isDropped) ? await this.#writeNew(tracing) : first;
+    const newWrite = tracing.some(isDropped)
+      ? await this.#writeNew([...tracing, ...latest])
+      : first;
     this.#newWrite = newWrite;
     if (newWrite === undefined) return;
     const failed: Pending = (inquiry) =>

@@ -14,15 +14,18 @@ import { readBack } from "../../history/choice.ts";
 import type { Slot } from "../../history/recorder.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
 import type { Write } from "../sending/write.ts";
+import type { Writer } from "../sending/writer.ts";
 import type { ReadBack } from "./final-reads.ts";
 
 export function recordOf(
   done: ReadBack,
+  writer: Writer,
   besides: Pick<RecordedReadBack, "exchanges" | "retriedToEnd">,
 ): RecordedReadBack {
-  const reads = done.inquiries.map((inquiry) =>
-    withoutOwnValues({ ...done.describe(inquiry), answers: answersOf(done, inquiry) }),
-  );
+  const reads = done.inquiries.map((inquiry) => {
+    const read = { ...done.describe(inquiry), answers: answersOf(done, inquiry) };
+    return withoutOwnValues(withTurns(read, writer));
+  });
   const refusals = done.refusals.map(({ id }) => String(id));
   return { ...packReads(reads), refusals, readAt: Math.floor(1_000 * done.readAtMs), ...besides };
 }
@@ -32,6 +35,17 @@ export function recordReadBack(slot: Slot, details: RequestDetails): void {
   const invoke: SystemSession["invoke"] = (_method, _args, done) =>
     done({ kind: "ok", value: null, details });
   slot.start(readBack("read", "replies"), { isOpen: () => true, invoke, close }, close);
+}
+
+/** A read of an overwritten value has answered during the load. Its references are the early ones. */
+function withTurns(read: ReadDescription, writer: Writer): ReadDescription {
+  const inquiry = writer.turns?.inquiries.find((it) => it.read.name === read.name);
+  if (inquiry === undefined) return read;
+  // The last write before the faults may have been read after the first.
+  const early = writer.acknowledged.slice(0, Math.max(0, writer.beforeFaults - 1));
+  const proven = [...read.proof.whole, ...inquiry.answersFor(early)];
+  const controls = { ...read.controls, proven, fresh: [], young: [] };
+  return { ...read, controls, answers: Object.fromEntries(inquiry.answers) };
 }
 
 function answersOf(done: ReadBack, inquiry: Inquiry): ReadDescription["answers"] {

@@ -47,7 +47,9 @@ export class Suspects {
     this.#reader = reader;
     this.#writer = writer;
     this.#onProgress = onProgress;
-    this.#inquiries = reader.application.file.reads.map((read) => new Inquiry(reader, read));
+    // A count of every table would hold up the load.
+    const reads = reader.application.file.reads.filter(({ by }) => by !== "total");
+    this.#inquiries = reads.map((read) => new Inquiry(reader, read));
     for (const inquiry of this.#inquiries) inquiry.resume(this.#oldest);
   }
 

@@ -10,7 +10,7 @@ import type { Write } from "../sending/write.ts";
  * If a difference occurs by chance, the new writes would have it this often on average. They then
  * miss it in under 1 % of runs.
  */
-const EXPECTED_BY_CHANCE = 5;
+export const EXPECTED_BY_CHANCE = 5;
 
 function isDisturbed({ log = [], isOpen }: Write): boolean {
   return isOpen === true || log.some(({ failure }) => failure !== null);

@@ -1,10 +1,14 @@
 /** Decides whether a reply means success, by the request's rules and by where a form's redirect leads. */
+import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpReply } from "../../clients/http.ts";
+import { idsIn } from "../ids.ts";
 import type { Sent } from "../syntax/conditions.ts";
+import { isSecretName } from "../syntax/credentials.ts";
 import { objectionTo } from "../syntax/expectations.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { formTargetOf, isLoginPage, locationsLike, pageOf } from "../syntax/redirects.ts";
 import type { Request } from "../syntax/request.ts";
+import type { Values } from "../syntax/variables.ts";
 import type { Lessons } from "./lessons.ts";
 import type { SetupRecord } from "./setup-record.ts";
 
@@ -34,4 +38,24 @@ export function objectionToReply(
   if (request === file.write && storedAt !== undefined && !locationsLike(storedAt)(target))
     return `status ${reply.status} to another page than usual`;
   return objectionTo(reply, expectation, sent, true);
+}
+
+/**
+ * An application may store a write, fail to load it again, and reply with an empty object. A read
+ * by that object's key finds nothing, which does not show that the write is lost. Call it only if
+ * replies usually repeat the id.
+ */
+export function doubtAbout(
+  { status, body }: HttpReply,
+  id: number,
+  picked: Values,
+): string | undefined {
+  if (picked.size === 0 || idsIn([body, ...picked.values()].join(" ")).includes(id))
+    return undefined;
+  const keys = [...picked]
+    .map(([part, value]) =>
+      JSON.stringify("path" in part && isSecretName(part.path) ? HIDDEN : value),
+    )
+    .join(", ");
+  return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
 }

@@ -4,13 +4,11 @@
  * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
-import { HIDDEN } from "../../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../../clients/http.ts";
 import { perform } from "../commands/perform.ts";
-import { idsIn, nextId } from "../ids.ts";
+import { nextId } from "../ids.ts";
 import { SentTexts } from "../replies/sent-texts.ts";
 import type { Sent } from "../syntax/conditions.ts";
-import { isSecretName } from "../syntax/credentials.ts";
 import { unmatchedRules } from "../syntax/expectations.ts";
 import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
@@ -18,10 +16,11 @@ import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import type { Line } from "../syntax/mistake.ts";
 import { type Outgoing, type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
-import { objectionToReply } from "./acknowledgement.ts";
+import { doubtAbout, objectionToReply } from "./acknowledgement.ts";
 import { Cookies } from "./cookies.ts";
 import { addToLog, type Exchange } from "./exchange.ts";
 import { hideIssuedSecrets, hideTokensOfWrite } from "./issued-secrets.ts";
+import { Ledger } from "./ledger.ts";
 import { type Habits, type Lessons, noLessons } from "./lessons.ts";
 import { invalidCopiesOf, type Session } from "./session.ts";
 import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
@@ -45,6 +44,7 @@ export class Application {
   setupMs = 0;
   readonly lessons: Lessons;
   readonly sentTexts: SentTexts;
+  readonly ledger: Ledger;
   /** The values that requests take from each other's exchanges. */
   readonly #references: readonly { readonly part: Reference; readonly user: Request | Read }[];
   readonly #agent: UserAgent;
@@ -82,6 +82,7 @@ export class Application {
     this.#earlier = earlier;
     this.lessons = earlier?.lessons ?? noLessons(file);
     this.sentTexts = new SentTexts(file.reads.length === 0 ? [] : file.writes);
+    this.ledger = new Ledger(file.reads.some(({ totals }) => totals !== undefined));
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -324,6 +325,8 @@ export class Application {
     const reply = await this.#send(visit, { id, values }, sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
     const lackingInRequest = this.#pick(request, "request", sent, base.picked);
+    const mayBeStored = writes.includes(request) && !("error" in reply && reply.kind === "fail");
+    if (mayBeStored) this.ledger.note(id, request === write ? "open" : "cut");
     if ("error" in reply) return { ...base, reply: null, failure: reply };
     const error = objectionToReply(reply, request, base, this);
     if (error !== null) {
@@ -331,12 +334,15 @@ export class Application {
       const kind = reads.length === 0 ? "fail" : "info";
       return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
+    // A write without the login may get the same redirect as one that is stored.
+    if (request === write && visit.jar === this.#session.jar) this.ledger.note(id, "acknowledged");
     const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
     const [unmatched] = isOnTrial ? unmatchedRules(reply, request.expectation) : [];
     const lackingInReply = this.#pick(request, "response", reply, base.picked);
     if (writes.includes(request)) hideTokensOfWrite(base.picked, [...writes, ...reads]);
     const missing = lackingInReply ?? lackingInRequest ?? unmatched;
-    const doubt = request === write ? this.#doubtAbout(reply, id, base.picked) : undefined;
+    const doubt =
+      request === write && this.lessons.repeatsId ? doubtAbout(reply, id, base.picked) : undefined;
     return { ...base, reply, failure: null, missing, doubt };
   }
 
@@ -365,21 +371,6 @@ export class Application {
       else picked.set(part, value);
     }
     return missing;
-  }
-
-  /**
-   * An application may store a write, fail to load it again, and reply with an empty object. A read
-   * by that object's key finds nothing, which does not show that the write is lost.
-   */
-  #doubtAbout({ status, body }: HttpReply, id: number, picked: Values): string | undefined {
-    if (!this.lessons.repeatsId || picked.size === 0) return undefined;
-    if (idsIn([body, ...picked.values()].join(" ")).includes(id)) return undefined;
-    const keys = [...picked]
-      .map(([part, value]) =>
-        JSON.stringify("path" in part && isSecretName(part.path) ? HIDDEN : value),
-      )
-      .join(", ");
-    return `unlike the others, the ${status} reply to this write lacks its id, so the read by ${keys} may miss it. Rule out such replies with # @expect`;
   }
 }
 

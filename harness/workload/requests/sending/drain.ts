@@ -4,6 +4,11 @@ import type { Inquiry } from "./inquiry.ts";
 import type { Reader } from "./reader.ts";
 import type { Write } from "./write.ts";
 
+/**
+ * How long to wait for missing writes after the faults. BullMQ redelivers a job after up to 60 s,
+ * and SQS, JetStream and Kafka after 30 to 45 s.
+ */
+export const DRAIN_MS = 70_000;
 /** While writes keep appearing, `drain` waits at most this multiple of its `patienceMs`. */
 export const DRAINS_MAX = 12;
 /** Between rounds of reads. It doubles, since most queues are only a moment behind. */

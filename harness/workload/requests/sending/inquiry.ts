@@ -19,6 +19,7 @@ import type { Read } from "../syntax/request.ts";
 import { type Reference, render } from "../syntax/variables.ts";
 import { outlineOf } from "./answer.ts";
 import { lacking } from "./application.ts";
+import { readAfterSources, takenFromReads, withSources } from "./chained-reads.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Habits } from "./lessons.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, type Reader } from "./reader.ts";
@@ -67,7 +68,7 @@ export class Inquiry {
     this.#reduction = new Reduction(reader.application.sentTexts, (text) =>
       reader.hideSecrets(text),
     );
-    this.#needs = read.parts.flatMap((part) => (part.from === "write" ? part : []));
+    this.#needs = read.ownParts.flatMap((part) => (part.from === "write" ? part : []));
   }
 
   /** What the proof has learnt so far. */
@@ -92,8 +93,7 @@ export class Inquiry {
 
   /** The parts of the request that depend on the write. */
   addressOf({ id, picked }: Write): string {
-    const key = this.read.parts.filter(({ from }) => from === "id" || from === "write");
-    return render(key, id, picked);
+    return render(this.read.ownParts, id, picked);
   }
 
   /** Like this write, but with an id and keys that the application has never seen. */
@@ -108,8 +108,17 @@ export class Inquiry {
 
   /** Two samples, since an error may have words that change. Empty for a listing. */
   async askUnwritten(like: Write): Promise<readonly ReadAnswer[]> {
-    if (this.read.by === "listing") return [];
-    const asked = [this.unwrittenLike(like), this.unwrittenLike(like)];
+    if (this.read.ownParts.length === 0) return [];
+    const known = await withSources(this.#reader, this.read, like);
+    const unwritten = (): Write => {
+      const write = this.unwrittenLike(like);
+      // The earlier reads would find nothing for it, so their values are made up too.
+      const taken = takenFromReads(this.read).map(
+        (part) => [part, otherKeyThan(known.picked.get(part) ?? "0")] as const,
+      );
+      return { ...write, picked: new Map([...write.picked, ...taken]) };
+    };
+    const asked = [unwritten(), unwritten()];
     await this.ask(asked);
     return this.answersFor(asked).filter(({ status }) => status !== null);
   }
@@ -149,7 +158,8 @@ export class Inquiry {
   async ask(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
     if (writes.length === 0) return;
-    if (this.read.by === "listing") return this.#askListing(writes);
+    if (this.description.by === "latest") return this.#askEachAsLatest(writes);
+    if (this.read.ownParts.length === 0) return this.#askListing(writes);
     const lanes = Math.max(LANES_MIN, Math.floor(IN_FLIGHT / reader.application.file.reads.length));
     let repliedAt = reader.now();
     const askOne = async (write: Write): Promise<void> => {
@@ -169,19 +179,48 @@ export class Inquiry {
     await pMap(writes, askOne, { concurrency: lanes });
   }
 
-  async #send(write: Write): Promise<Exchange> {
-    const { application, via } = this.#reader;
-    const exchange = await application.read(via, this.read, write);
+  /**
+   * Asks a read that shows only one write. It keeps no answer.
+   * @param otherOf gives the write of an id that may have come after the last one
+   * @returns the answer for the write that the reply shows, or else for the last one
+   */
+  async askLatest(
+    via: Reader["via"],
+    last: Write,
+    otherOf: (id: number) => Write | undefined,
+  ): Promise<{ readonly answer: ReadAnswer; readonly shown: Write | undefined }> {
+    const exchange = await this.#send(NO_WRITE, via);
+    const ids = idsIn(exchange.reply?.body ?? "");
+    const shown = ids.includes(last.id) ? last : ids.flatMap((id) => otherOf(id) ?? [])[0];
+    return { answer: this.#answerOf(exchange, shown ?? last), shown };
+  }
+
+  async #askEachAsLatest(writes: readonly Write[]): Promise<void> {
+    const exchange = await this.#send(NO_WRITE);
+    for (const write of writes) this.#keep(write.id, this.#answerOf(exchange, write));
+  }
+
+  async #send(write: Write, via = this.#reader.via): Promise<Exchange> {
+    const exchange = await readAfterSources({ ...this.#reader, via }, this.read, write);
     this.last = exchange;
     return exchange;
   }
 
   async #askById(write: Write): Promise<void> {
-    const { id, drawn, doubt, picked } = write;
     const exchange = await this.#send(write);
+    const { request, reply } = exchange;
+    // What an earlier read says of the write stands for this one too.
+    const isUnasked = request !== this.read && "by" in request && reply !== null;
+    if (isUnasked) this.answers.delete(write.id);
+    else this.#keep(write.id, this.#answerOf(exchange, write));
+  }
+
+  #answerOf(exchange: Exchange, { id, drawn, doubt, picked }: Write): ReadAnswer {
     const { reply, failure } = exchange;
     // An error may repeat the key that was asked for.
-    const keys = failure === null ? [] : this.#needs.flatMap((part) => picked.get(part) ?? []);
+    const taken = takenFromReads(this.read).map((part) => exchange.values.get(part));
+    const all = [...this.#needs.map((part) => picked.get(part)), ...taken];
+    const keys = failure === null ? [] : all.flatMap((key) => key ?? []);
     const subject = { id, drawn, keys: Number(reply?.status) < 300 ? [] : keys };
     const outline = outlineOf(this.read, exchange, this.#reader, (path, text) =>
       this.#reduction.textOf(path, text, subject),
@@ -189,7 +228,7 @@ export class Inquiry {
     const isOwn = reply !== null && outline.status !== null;
     const values = isOwn ? this.#reduction.ofWrite(treeOf(reply), subject) : [];
     const isDoubted = doubt !== undefined && this.read.by === "reply";
-    this.#keep(id, { ...outline, values, ...(isDoubted && { doubt }) });
+    return { ...outline, values, ...(isDoubted && { doubt }) };
   }
 
   async #askListing(writes: readonly Write[]): Promise<void> {

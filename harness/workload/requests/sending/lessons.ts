@@ -1,6 +1,7 @@
 /** What proof.ts learns about an application before any fault. It is plain data, for setup-record.ts. */
 import { NO_CONTROLS } from "../../../record/packed-reads.ts";
 import type { ReadDescription } from "../../../record/request-details.ts";
+import type { RecordedTotals } from "../../../record/totals.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import type { Request } from "../syntax/request.ts";
 
@@ -12,6 +13,8 @@ export interface Habits {
   sharesAddresses?: boolean;
   /** Its reply for one write names others too, as a listing does. */
   namesOthers?: boolean;
+  /** It shows the latest write only some time after its reply. */
+  isLagging?: boolean;
 }
 
 export interface Lessons {
@@ -21,6 +24,10 @@ export interface Lessons {
   repeatsId: boolean;
   /** The reply to a write is a 202, so its work is still to be done. */
   isDeferred: boolean;
+  /** What the totals did without a fault. */
+  totals?: RecordedTotals;
+  /** How long a write takes with its reads, if it overwrites a value. */
+  turnMs?: number;
   /** In the order of the file's reads. */
   readonly habits: readonly Habits[];
 }
@@ -31,10 +38,14 @@ export function noLessons({ reads, write, origins }: RequestFile): Lessons {
     return origin && new URL(origin.text).host;
   };
   const habits = reads.map((read): Habits => {
-    const { name, at, by, rules, allows } = read;
+    const { name, at, by, rules, allows, totals } = read;
     const service = hostOf(read) === hostOf(write) ? undefined : hostOf(read);
     const proof = { whole: [], young: [], unwritten: [], cut: [] };
-    const optional = { ...(service && { service }), ...(allows && { allows }) };
+    const optional = {
+      ...(service && { service }),
+      ...(allows && { allows }),
+      ...(totals && { totals }),
+    };
     const empty = { proof, controls: NO_CONTROLS, answers: {}, notes: {} };
     return { description: { name, at, by, expects: rules, ...optional, ...empty } };
   });

@@ -14,6 +14,7 @@ import type { KeyValueChoice } from "../../history/choice.ts";
 import { createSlotPool, type Recorder, type Slot } from "../../history/recorder.ts";
 import type { Exchange } from "./exchange.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./reader.ts";
+import type { Turns } from "./turns.ts";
 import type { Submission, Write } from "./write.ts";
 
 /** A client gives up on a write that has failed this often while the application took others. */
@@ -52,6 +53,10 @@ export class Writer {
   readonly acknowledged: Write[] = [];
   /** When each attempt that failed has ended. */
   readonly failuresMs: number[] = [];
+  /** Set before the first write, if writes overwrite a value that a read shows. */
+  turns: Turns | undefined;
+  /** How many writes were acknowledged when the faults began. */
+  beforeFaults = 0;
   readonly #setting: WriterSetting;
   readonly #unacknowledged = new Map<number, Unacknowledged>();
   /** The ids that wait for a retry, in order. A deferred one has the time of its next attempt. */
@@ -99,16 +104,27 @@ export class Writer {
 
   /** Call it when the faults begin. No fault has caused what has failed until then. */
   beginFaults(): void {
+    this.beforeFaults = this.acknowledged.length;
     for (const write of this.#unacknowledged.values()) {
       const last = write.submission.log.at(-1);
       if (last?.failure) write.beforeFaults ??= last.reply === null ? "unanswered" : "refused";
     }
   }
 
+  has(id: number): boolean {
+    return this.#acknowledgedById.has(id) || this.#unacknowledged.has(id);
+  }
+
   /** Sends a new write, or the rest of one that has failed. */
-  async send(via: HttpSender, id: number): Promise<Ending> {
+  send(via: HttpSender, id: number): Promise<Ending> {
+    return this.turns?.send(via, id) ?? this.sendNow(via, id);
+  }
+
+  /** As `send`, but it does not wait for its turn. */
+  async sendNow(via: HttpSender, id: number): Promise<Ending> {
     const { reader } = this.#setting;
     const { application } = reader;
+    application.ledger.leaveToHistory(id);
     const earlier = this.#unacknowledged.get(id);
     const write = earlier ?? { submission: application.begin(id), retriesBesideService: 0 };
     const { submission } = write;

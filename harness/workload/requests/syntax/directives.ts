@@ -13,7 +13,7 @@ export interface NamedLine extends Line {
 }
 
 /** They change what a run checks, and no editor knows them. */
-export const CHECKING = ["expect", "undone", "allow", "retry"];
+export const CHECKING = ["expect", "undone", "allow", "retry", "total"];
 /** They have no value, and change how a request is sent. */
 export const FLAGS = ["no-redirect", "no-cookie-jar", "retry"];
 /** They only affect an editor. */
@@ -23,7 +23,8 @@ const OF_EDITORS = ["no-log", "note"];
 const VALUES = new Map<string, (text: string) => boolean>([
   ["expect", isRule],
   ["undone", isRule],
-  ["allow", (text) => /^(?:duplicates|loss\s*[\d.]+\s*[a-z]*)$/i.test(text)],
+  ["allow", (text) => /^(?:duplicates|partial|loss\s*[\d.]+\s*[a-z]*)$/i.test(text)],
+  ["total", (text) => /^\$(?:[.[]\S*)?$/.test(text)],
   ["name", (text) => /^(?:read|write|setup)(?:[-_][\w-]+)?$/i.test(text)],
   ["environment", () => false],
   ...FLAGS.map((name) => [name, (text: string) => text === ""] as const),

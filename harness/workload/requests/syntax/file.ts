@@ -7,17 +7,16 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
-import { USUAL_STATUS } from "../../../check/requests/answers.ts";
 import { addNamesakeSecret, addSecret, isWording } from "../../../support/secrets.ts";
-import { allowancesOf, allowLinesOf } from "./allowances.ts";
 import { credentialsIn, namesIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { noteOnIgnored, refuseMeant } from "./ignored.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
 import { credentialsOf, isLogin } from "./login.ts";
 import { type Line, mistake } from "./mistake.ts";
+import { compileReads, needsId, refuseIdleLines } from "./reads.ts";
 import { compileRequest, type Read, type Request, urlOf } from "./request.ts";
-import { blocksNamedLike, nameOf, rolesOf } from "./roles.ts";
+import { nameOf, rolesOf } from "./roles.ts";
 import { type Block, parseSyntax } from "./syntax.ts";
 import { type Part, render, type Sources } from "./variables.ts";
 
@@ -86,23 +85,20 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   const writes = roles.writes.map((block) => compileRequest(block, sources));
   const write = writes.at(-1);
   invariant(write !== undefined, "a file has a write");
-  const plain = roles.reads.map((block) => compileRead(block, sources));
-  const reads = [...plain, ...furtherReads(sources, setupOf([...writes, ...plain], sources))];
+  const reads = compileReads(sources, setupOf(writes, sources));
   const setup = setupOf([...writes, ...reads], sources);
   const sent = [...writes, ...setup, ...reads];
   const unsent = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
   const sendsId = writes.some((request) => uses(request, "id"));
-  const finding = reads.filter(({ command }) => command?.kind !== "count");
-  if (!sendsId && finding.some((read) => !hasRule(read) || read.by === "id"))
-    throw mistake(write, "the write must send {{id}}, by which the read finds it");
+  if (!sendsId && reads.some(needsId)) {
+    const hint =
+      "If the read shows a number that each write moves, put # @total and its path above it.";
+    throw mistake(write, "the write must send {{id}}, by which the read finds it", hint);
+  }
+  refuseIdleLines([...setup, ...writes], writes, reads);
   refuseMeant(unsent, { ...roles, reads: reads.map(({ block }) => block) }, sendsId);
   refuseLookUp(setup, setupOf(writes, sources));
   refuseIdleRetry(sent, reads.length > 0 ? writes : []);
-  const [idle] = [...setup, ...(reads.length > 0 ? [] : writes)].flatMap((it) =>
-    allowLinesOf(it.block),
-  );
-  if (idle !== undefined)
-    throw mistake(idle, "@allow applies only to a read, or to the write of a file that has one");
   const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
   hideSecretsOf(sent, origins);
   const ignored = noteOnIgnored(unsent);
@@ -122,40 +118,6 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
     ignored,
     inputs: inputs.used,
   };
-}
-
-/** Compiles the requests named `read-…`, except those that the write needs as its setup. */
-function furtherReads(sources: Sources, setup: readonly Request[]): readonly Read[] {
-  const { blocks, roles } = sources;
-  const taken = [...roles.writes, ...setup.map(({ block }) => block)];
-  const named = blocksNamedLike(blocks, "read").filter((block) => !taken.includes(block));
-  const withAll = { ...sources, roles: { ...roles, reads: [...roles.reads, ...named] } };
-  const reads = named.map((block) => compileRead(block, withAll));
-  const second = reads.find((read) => reads.find(({ name }) => name === read.name) !== read);
-  if (second === undefined) return reads;
-  throw mistake(second, `there is already a request named ${second.name}`, "Rename one.");
-}
-
-function hasRule({ block }: Request): boolean {
-  return block.directives.some(({ name }) => name === "expect");
-}
-
-function compileRead(block: Block, sources: Sources): Read {
-  const request = compileRequest(block, sources);
-  const replies = request.parts.flatMap((part) =>
-    part.from === "write" && part.side === "response" ? part.source : [],
-  );
-  const isListing = !uses(request, "id") && !uses(request, "write");
-  if (isListing && request.content !== undefined)
-    throw mistake(request, "a read of a file must use {{id}} or a value of the write's reply");
-  const isByLast = replies.some((source) => source === sources.roles.writes.at(-1));
-  const byReply = isByLast ? "reply" : "step";
-  const by = replies.length > 0 ? byReply : isListing ? "listing" : "id";
-  const allows = allowancesOf(block, sources.roles.writes);
-  // By its exit status alone, a command such as `test -f` tells a write from an absent one.
-  const isByStatus = request.command !== undefined && !isListing;
-  const rules = request.rules.map((it) => (isByStatus && it === USUAL_STATUS ? "status 0" : it));
-  return { ...request, rules, name: nameOf(block), by, ...(allows && { allows }) };
 }
 
 /** @param retried the requests that can be retried */
@@ -240,7 +202,7 @@ function refuseLookUp(setup: readonly Request[], ofWrite: readonly Request[]): v
   );
   if (lookUp === undefined) return;
   const why = `only a read refers to this request, so it is sent once, before any write, and its {{id}} is that of no write`;
-  const hint = "Let the read use {{id}} or the write's reply. To send this once, name it setup-….";
+  const hint = "To send it for each write, name it read-…. To send it once, name it setup-….";
   throw mistake(lookUp, why, hint);
 }
 

@@ -7,6 +7,7 @@ import type { ReadDescription } from "../../../record/request-details.ts";
 import { messageOf } from "../../../support/errors.ts";
 import { addSecret } from "../../../support/secrets.ts";
 import type { HttpRequest } from "../../clients/http.ts";
+import type { AllowedName } from "./allowances.ts";
 import { type Command, compileCommand } from "./commands.ts";
 import { type Expectation, ofCommand, parseExpectation, rulesOf } from "./expectations.ts";
 import { type Line, mistake } from "./mistake.ts";
@@ -45,7 +46,11 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
 }
 
 /** Until the proof, one that states an invariant counts as a listing. */
-export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows"> {}
+export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows" | "totals"> {
+  /** What it takes from a write, also through the earlier reads whose replies it uses. */
+  readonly ownParts: Template;
+  readonly allowedNames: readonly AllowedName[];
+}
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;
 /** In the 207 of such a request, a part with 404 is only a property that is not set. */

@@ -19,7 +19,7 @@ import type { Block, Syntax } from "./syntax.ts";
 
 /** A value taken from an earlier request or from its response. */
 export interface Reference extends Line {
-  readonly from: "setup" | "write";
+  readonly from: "setup" | "write" | "read";
   /** The request of that exchange. */
   readonly source: Block;
   readonly side: "request" | "response";
@@ -168,7 +168,9 @@ export class Compiler {
   #reference(use: Line, source: Block, side: "request" | "response", field: ReplyField): Reference {
     if (!this.#mayUse(source))
       throw mistake(use, `{{${use.text}}} needs a request that is not sent before this one`);
-    const from = this.#sources.roles.writes.includes(source) ? "write" : "setup";
+    const { writes, reads } = this.#sources.roles;
+    const ofOthers = reads.includes(source) ? "read" : "setup";
+    const from = writes.includes(source) ? "write" : ofOthers;
     return { ...use, from, source, side, path: field.path, pick: fieldReader(field, use) };
   }
 
@@ -176,7 +178,8 @@ export class Compiler {
   #mayUse(source: Block): boolean {
     const { writes, reads } = this.#sources.roles;
     const user = this.#block;
-    if (source === user || reads.includes(source)) return false;
+    if (source === user) return false;
+    if (reads.includes(source)) return reads.includes(user) && source.index < user.index;
     return reads.includes(user) || writes.indexOf(source) < Math.max(0, writes.indexOf(user));
   }
 

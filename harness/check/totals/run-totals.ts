@@ -1,0 +1,76 @@
+/** Applies the rule for totals to a recorded run, whose faults give each write its age. */
+import type { TotalAllowance } from "../../record/request-details.ts";
+import type { RecordedTotals } from "../../record/totals.ts";
+import type { RunEvent } from "../../record/types.ts";
+import { type FaultSpan, faultSpansOf } from "../durability/interrupted.ts";
+import { endedAtOf, exposureOf, hitFinder } from "../durability/loss-age.ts";
+import { loadWriteOf, type WriteTable } from "../requests/writes.ts";
+import type { Total } from "./behaviour.ts";
+import { type Finding, type Findings, findingsOf, type LoadWrite } from "./findings.ts";
+
+export interface RunTotals extends Findings {
+  readonly recorded: RecordedTotals;
+  readonly load: readonly LoadWrite[];
+  /** Those that have changed at all. */
+  readonly all: readonly Total[];
+  /** Those that lack writes which no line allows. */
+  readonly short: readonly Finding[];
+  /** Those that stopped growing between two faults: a size limit and a stall look the same there. */
+  readonly undecided: readonly Finding[];
+  /** Whether it has no more writes than were sent after the last fault. */
+  isEmptied(finding: Finding): boolean;
+  /** The findings if the file had these lines too. */
+  allowing(further: readonly TotalAllowance[]): Findings;
+}
+
+const LIMITED = "at a size limit before any fault";
+
+/** Undefined for a file without totals. */
+export function runTotalsOf(table: WriteTable, events: readonly RunEvent[]): RunTotals | undefined {
+  const { totals: recorded, writes, comparisons, failures } = table;
+  if (recorded === undefined) return undefined;
+  const hitAfter = hitFinder(events, failures);
+  const load = writes.map((write) =>
+    loadWriteOf(write, exposureOf(write.attempts, hitAfter).ageMs),
+  );
+  const reads = comparisons.map(({ read }) => read);
+  const found = findingsOf(recorded, reads, load);
+  const faults = faultSpansOf(events);
+  const stopped = found.checked.filter(({ isShort, isStalled }) => isShort && isStalled);
+  const stops = stopped.length === 0 ? [] : faults.map((it) => writesAt(it, table, recorded));
+  const isLimited = ({ writes }: Finding): boolean =>
+    writes >= 0 && writes < (stops[0]?.least ?? 0);
+  const isOfFault = ({ writes }: Finding): boolean =>
+    writes < 0 || stops.some(({ least, most }) => least <= writes && writes <= most);
+  const limited = stopped.filter(isLimited);
+  const undecided = stopped.filter((it) => !isLimited(it) && !isOfFault(it));
+  const checked = found.checked.filter((it) => !limited.includes(it));
+  const lastAt = faults.at(-1)?.from ?? 0;
+  const earlier = writes.filter(({ attempts }) => attempts.every((it) => endedAtOf(it) < lastAt));
+  return {
+    ...found,
+    recorded,
+    load,
+    all: [...found.checked, ...found.unchecked].map(({ total }) => total),
+    checked,
+    unchecked: [...found.unchecked, ...limited.map(({ total }) => ({ total, why: LIMITED }))],
+    short: checked.filter((it) => it.isShort && !undecided.includes(it)),
+    undecided,
+    isEmptied: (finding) => finding.writes <= found.sent - earlier.length - recorded.beforeLoad,
+    allowing: (further) => findingsOf(recorded, reads, load, further),
+  };
+}
+
+/** How many writes a total has if this fault has stopped it. */
+function writesAt(
+  { from, to }: FaultSpan,
+  { writes }: WriteTable,
+  { beforeLoad, lagMs }: RecordedTotals,
+): { readonly least: number; readonly most: number } {
+  const doneBy = from - 1_000 * lagMs;
+  const done = writes.filter(({ attempts }) =>
+    attempts.some(({ end }) => end.kind === "ok" && end.at < doneBy),
+  );
+  const begun = writes.filter(({ attempts }) => attempts.some(({ invokedAt }) => invokedAt <= to));
+  return { least: beforeLoad + done.length, most: beforeLoad + begun.length };
+}

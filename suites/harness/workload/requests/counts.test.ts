@@ -1,0 +1,297 @@
+/** `COUNT`: what a fault has done to the tables fails, and what happens without one does not. */
+import t from "tap";
+import { COUNTED, counting, Store } from "./store.ts";
+
+const allowing = (line: string | undefined, text = COUNTED) =>
+  text.replace("COUNT db", `${line}\nCOUNT db`);
+const RETRIED = COUNTED.replace("POST", "# @retry\nPOST");
+
+await t.test("a correct application passes, and the proof prints its steps", async (t) => {
+  const store = new Store();
+  store.tick = () => store.tables.set("sessions", Math.ceil(store.ids.size / 10));
+  const load = await counting(t, store);
+  store.interrupt({});
+  store.interrupt({ orders: 1, lines: 2 });
+  await load.crash();
+  const result = await load.judge();
+  t.match(load.purposes[0], /checks what each write adds: lines \+2, orders \+1$/);
+  t.match(
+    result.durability,
+    /^pass: none of \d+ acknowledged writes missing from lines and orders/,
+  );
+  t.match(result.durability, "a total alone could miss 1 lost write");
+  t.match(result.durability, "not checked: sessions (not in proportion to the writes)");
+  t.match(result.atomicity, /^pass: none half done: lines and orders have \d+ writes$/);
+  t.match(result.duplicates, /^pass: no more than the \d+ writes sent/);
+  t.ok(load.provedMs <= 3_000, "the proof waits once");
+  t.equal(load.skippedMs(), 5_000, "and the read-back not at all");
+  t.equal(store.repeatedFaults, 0);
+});
+
+await t.test("a half-done write fails, and passes with the printed line", async (t) => {
+  const judge = async (text: string) => {
+    const store = new Store({ posts: 1, terms: 1, meta: 2 });
+    const load = await counting(t, store, text);
+    store.interrupt({ posts: 1 });
+    store.interrupt({ posts: 1, terms: 1 });
+    await load.crash();
+    return load.judge();
+  };
+  const { atomicity, durability, stories } = await judge(COUNTED);
+  t.match(
+    atomicity,
+    /^fail: at least 2 writes half done: posts has 30 writes, terms 29, and meta 28$/,
+  );
+  t.match(durability, /^pass/);
+  t.match(stories[0]?.remedy, "Counts cannot tell");
+  t.equal(stories[0]?.allow?.line, "# @allow partial posts terms");
+  const allowed = await judge(allowing(stories[0]?.allow?.line));
+  t.match(allowed.atomicity, /^pass: meta has 28 writes; @allow accepts that posts has/);
+  t.match((await judge(allowing("# @allow partial posts"))).atomicity, /^fail/);
+});
+
+await t.test("one table shows a half-done write if its rows are no multiple", async (t) => {
+  const store = new Store({ lines: 3 });
+  const load = await counting(t, store);
+  store.interrupt({ lines: 2 });
+  await load.crash();
+  t.match((await load.judge()).atomicity, /^fail: .* lines has \d+\.67 writes/);
+});
+
+await t.test("a table must agree with a read by id", async (t) => {
+  for (const [rows, verdict] of [
+    [0, /^pass/],
+    [1, /^fail: .*the other reads show at most/],
+  ] as const) {
+    const store = new Store({ files: 1 });
+    const load = await counting(
+      t,
+      store,
+      `${COUNTED}\n### read\nGET http://cluster/orders/{{id}}\n`,
+    );
+    store.interrupt({ files: rows });
+    await load.crash();
+    const result = await load.judge();
+    t.match(result.atomicity, verdict);
+    t.notMatch(result.durability, "could miss");
+  }
+});
+
+await t.test("lost rows fail, and an emptied cache passes with the printed line", async (t) => {
+  const judge = async (text: string, lost: Record<string, number> = {}) => {
+    const store = new Store({ pages: 1, cache: 1 });
+    store.restart = () => store.tables.set("cache", 0);
+    const load = await counting(t, store, text);
+    store.add(lost);
+    await load.crash();
+    return load.judge();
+  };
+  const { durability, stories, lost, oldestMs } = await judge(COUNTED);
+  t.match(durability, /^fail: at least \d+ of \d+ acknowledged writes missing: cache has/);
+  t.ok(lost > 20);
+  t.equal(oldestMs, null, "counts do not show the age");
+  t.equal(stories[0]?.allow?.line, "# @allow loss cache");
+  t.match((await judge(allowing("# @allow loss cache"))).durability, /^pass: .*@allow accepts/);
+  const other = await judge(allowing("# @allow loss cache"), { pages: -1 });
+  t.match(other.durability, /^fail: at least 1 of .* pages has/);
+});
+
+await t.test("a time allows only as many losses as there were young writes", async (t) => {
+  for (const [lost, verdict] of [
+    [3, /^pass/],
+    [4, /^fail/],
+  ] as const) {
+    const store = new Store({ orders: 1 });
+    const load = await counting(t, store, allowing("# @allow loss 2s orders"));
+    await load.write(3);
+    store.add({ orders: -lost });
+    await load.crash();
+    t.match((await load.judge()).durability, verdict);
+  }
+});
+
+await t.test("a refund passes with the printed line", async (t) => {
+  const judge = async (text: string) => {
+    const store = new Store({ ledger: 1, bookings: 1 });
+    const load = await counting(t, store, text);
+    store.interrupt({ ledger: 2 });
+    await load.crash();
+    return load.judge();
+  };
+  const line = (await judge(COUNTED)).stories[0]?.allow?.line;
+  t.equal(line, "# @allow partial ledger");
+  t.same((await judge(allowing(line))).stories, []);
+});
+
+await t.test("rows of each start are not blamed, but work that a start repeats is", async (t) => {
+  const judge = async (rowsOf: (store: Store) => number) => {
+    const store = new Store({ orders: 1, log: 1 });
+    store.restart = () => store.add({ log: rowsOf(store) });
+    const load = await counting(t, store);
+    await load.crash();
+    await load.crash();
+    return { ...(await load.judge()), faults: store.repeatedFaults };
+  };
+  const ofStarts = await judge(() => 20);
+  t.match(ofStarts.duplicates, /^pass: .* in orders.*not checked: log \(growing with each start\)/);
+  t.same(ofStarts.stories, []);
+  const resent = await judge(({ ids }) => ids.size);
+  t.match(resent.duplicates, /^fail: more than the \d+ writes sent: log has/);
+  t.equal(resent.faults, 2);
+  t.equal(resent.stories[0]?.allow?.line, "# @allow duplicates log");
+});
+
+await t.test(
+  "a log of attempts is not blamed, but a write that a retry stores again is",
+  async (t) => {
+    for (const isIdempotent of [true, false]) {
+      const store = new Store();
+      const { write } = store;
+      store.write = (id) => {
+        store.add({ attempts: 1 });
+        if (!isIdempotent) store.ids.delete(id);
+        return write(id);
+      };
+      const load = await counting(t, store, RETRIED);
+      store.interrupt({ attempts: 1, orders: 1, lines: 2 }, true);
+      await load.crash();
+      const { duplicates } = await load.judge();
+      t.match(
+        duplicates,
+        isIdempotent ? /^pass: .*attempts \(growing with each attempt\)/ : /^fail/,
+      );
+    }
+  },
+);
+
+await t.test("a worker's rows are checked, however late they come", async (t) => {
+  for (const everyMs of [2_000, 6_000, 20_000])
+    for (const isDropped of [false, true]) {
+      const store = new Store({ orders: 1, outbox: 1 });
+      const { write } = store;
+      store.write = (id) => {
+        store.addAt(everyMs * (Math.floor(store.nowMs() / everyMs) + 1), { outbox: -1, mails: 1 });
+        return write(id);
+      };
+      const load = await counting(t, store);
+      load.pass(everyMs);
+      await load.write(2);
+      if (isDropped) store.dropJobs(1);
+      await load.crash();
+      const { durability, stories } = await load.judge();
+      const name = `every ${everyMs} ms, ${isDropped ? "with" : "without"} a lost job`;
+      t.match(
+        durability,
+        isDropped ? /^fail: at least 1 .*: mails has/ : /^pass: .* from (mails and orders|orders and mails)/,
+        name,
+      );
+      t.equal(stories.length, Number(isDropped), name);
+    }
+});
+
+await t.test("a worker that a fault has stopped fails", async (t) => {
+  const store = new Store({ orders: 1, mails: 1 });
+  const load = await counting(t, store);
+  store.restart = () => {
+    store.write = () => (store.add({ orders: 1 }), [201]);
+  };
+  await load.crash();
+  t.match(await load.judge(), {
+    durability: /^fail: new writes no longer appear/,
+    code: "writes-stalled",
+  });
+});
+
+await t.test("what also happens without a fault is not blamed", async (t) => {
+  const ticks: Record<string, (store: Store, seen: { rows: number[]; atMs: number }) => void> = {
+    "a size limit": (store) => store.tables.set("log", Math.min(16, store.ids.size)),
+    "a rare further row": (store) => store.tables.set("log", Math.floor(store.ids.size * 1.04)),
+    "a timer": (store) =>
+      store.tables.set("log", store.ids.size + Math.floor(store.nowMs() / 7_000)),
+    "rows that expire": (store, { rows }) => {
+      while (rows.length < store.ids.size) rows.push(store.nowMs());
+      store.tables.set("log", rows.filter((atMs) => store.nowMs() < atMs + 7_000).length);
+    },
+  };
+  for (const [name, tick] of Object.entries(ticks)) {
+    const store = new Store({ orders: 1 });
+    const seen = { rows: [], atMs: 0 };
+    store.tick = () => tick(store, seen);
+    const load = await counting(t, store);
+    await load.crash();
+    const { durability, stories } = await load.judge();
+    t.match(load.purposes[0], "log +1", name);
+    t.match(durability, /^pass: .*; not checked: log/, name);
+    t.same(stories, [], name);
+  }
+});
+
+await t.test("files that refusals leave are not blamed, but their loss is", async (t) => {
+  for (const every of [3, 12])
+    for (const lost of [0, 30]) {
+      const store = new Store({ rows: 1, files: 1 });
+      const { write } = store;
+      let count = 0;
+      store.write = (id) => (++count % every === 0 ? (store.add({ files: 1 }), [409]) : write(id));
+      const load = await counting(t, store);
+      store.add({ files: -lost });
+      store.interrupt({ files: 1 });
+      await load.crash();
+      const checks = (await load.judge()).stories.map(({ check }) => check);
+      t.same(checks, lost === 0 ? [] : ["durability"], `every ${every}`);
+    }
+});
+
+await t.test("late copies fail, also if they go on after a short wait", async (t) => {
+  const store = new Store({ orders: 1, invoices: 1 });
+  const load = await counting(t, store, COUNTED, 5_000);
+  for (const inMs of [1_000, 7_000, 12_000, 19_000])
+    store.addAt(store.nowMs() + inMs, { invoices: 1 });
+  await load.crash();
+  t.match((await load.judge()).duplicates, /^fail: .* invoices has/);
+});
+
+await t.test("a cut write of several requests may have added its first steps", async (t) => {
+  const text = COUNTED.replace(
+    "### write\n",
+    "### write-cart\nPOST http://cluster/carts/c{{id}}\n\n### write-pay\n",
+  );
+  for (const [rows, verdict] of [
+    [{}, undefined],
+    [{ orders: 1 }, "atomicity"],
+  ] as const) {
+    const store = new Store({ orders: 1, payments: 1 });
+    const { write } = store;
+    store.write = (id) => (id.startsWith("c") ? (store.add({ carts: 1 }), [201]) : write(id));
+    const load = await counting(t, store, text);
+    store.interrupt({ carts: 1 });
+    await load.write(1);
+    store.next.push(store.write);
+    store.interrupt(rows);
+    await load.write(1);
+    await load.crash();
+    t.equal((await load.judge()).stories[0]?.check, verdict);
+  }
+});
+
+await t.test("a retry that is refused for good fails if the counts lack it", async (t) => {
+  for (const isStored of [false, true]) {
+    const store = new Store();
+    const load = await counting(t, store, RETRIED);
+    const { write } = store;
+    store.next.push((locked) => {
+      store.write = (id) => (id === locked ? [423] : write(id));
+      return isStored ? (write(locked), null) : null;
+    });
+    await load.crash();
+    t.match((await load.judge()).retries, isStored ? /^pass/ : /^fail/);
+  }
+});
+
+await t.test("the proof refuses what would check nothing", async (t) => {
+  await t.rejects(counting(t, new Store({})), /nothing that is counted grows/);
+  await t.rejects(
+    counting(t, new Store(), allowing("# @allow partial order")),
+    /a\.http:5: read-tables has no table or total named order\n/,
+  );
+});

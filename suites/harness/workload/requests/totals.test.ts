@@ -1,0 +1,131 @@
+/** `@total`: a number that each write moves by the same step. */
+import t from "tap";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
+import { proved, shopWith } from "./shop.ts";
+
+const WRITE = "### write\nPOST http://cluster/pay\n\n{{id}}\n";
+const fileWith = (lines: string, write = WRITE) =>
+  `${write}\n### read\n${lines}\nGET http://cluster/wallet\n`;
+const TOTAL = "# @total $.balance";
+
+function wallet(step = 1, isListed = false) {
+  const state = {
+    balance: 100,
+    payments: new Set<string>(),
+    next: [] as number[],
+    isBroken: false,
+  };
+  const shop = shopWith(({ line, body }) => {
+    if (line.startsWith("GET")) {
+      const payments = isListed ? { payments: [...state.payments] } : {};
+      return state.isBroken
+        ? [500, "no wallet"]
+        : [200, { balance: state.balance.toFixed(2), ...payments }];
+    }
+    const times = state.next.shift();
+    state.balance += step * (times ?? 1);
+    if (times !== 0) state.payments.add(body);
+    return times === undefined ? [200] : null;
+  });
+  return { state, shop };
+}
+
+await t.test("the verdict is that of counting by hand", async (t) => {
+  for (let seed = 1; seed <= 40; seed += 1) {
+    const random = forkRandom(seed, "totals");
+    const step = [1, -3, 0.1, 19.99][random.below(4)] ?? 1;
+    const { state, shop } = wallet(step);
+    const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
+    state.next = Array.from({ length: random.below(4) }, () => random.below(2));
+    const [open, stored] = [state.next.length, state.next.filter(Boolean).length];
+    await load.write(open + 3);
+    load.fault();
+    const damage = (random.below(9) - 4) / (random.below(4) === 0 ? 2 : 1);
+    state.balance += step * damage;
+    const { stories, lost } = await load.judge();
+    const beyond = stored + damage;
+    const inBounds = Number.isInteger(beyond) ? [] : ["atomicity"];
+    const expected = beyond < 0 ? ["durability"] : beyond > open ? ["duplicates"] : inBounds;
+    const found = stories.map(({ check }) => check);
+    t.same([found, lost], [expected, Math.max(0, Math.ceil(-beyond))], `seed ${seed}`);
+    load.close();
+  }
+});
+
+await t.test("a retry that moves the balance twice fails beside its listing", async (t) => {
+  for (const times of [0, 1]) {
+    const { state, shop } = wallet(1, true);
+    const text = fileWith(TOTAL, WRITE.replace("POST", "# @retry\nPOST"));
+    const load = await proved(t, shop, text, { skipsPauses: true });
+    t.equal(load.purposes.length, 2, "the read is a listing too");
+    load.load.phase("fault");
+    state.next = [times];
+    await load.write(3);
+    load.fault();
+    const { duplicates, stories } = await load.judge();
+    t.match(
+      duplicates,
+      times === 0 ? /^pass/ : /^fail: more than the \d+ writes sent: \$\.balance has/,
+    );
+    t.equal(stories[0]?.allow?.line, times === 0 ? undefined : "# @allow duplicates $.balance");
+  }
+});
+
+await t.test("each run starts from its own count, also in another process", async (t) => {
+  const { state, shop } = wallet();
+  const first = await proved(t, shop, fileWith(TOTAL), {
+    skipsPauses: true,
+    precedesRestart: true,
+  });
+  await first.write(3);
+  state.balance -= 2;
+  t.match((await first.judge()).durability, /^fail: at least 2 of/);
+  for (const start of [first.nextRun, first.inOtherProcess]) {
+    const next = await start();
+    await next.write(3);
+    t.match((await next.judge()).durability, /^pass/);
+  }
+});
+
+await t.test("a total that can no longer be read fails", async (t) => {
+  const { state, shop } = wallet();
+  const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
+  await load.write(3);
+  state.isBroken = true;
+  t.match(await load.judge(), { durability: /^unknown/, reads: /^fail: .*no wallet/ });
+});
+
+await t.test("the proof refuses a moving number without its line, and a wrong line", async (t) => {
+  const prove = (lines: string, step = 1) =>
+    proved(t, wallet(step).shop, fileWith(lines), { skipsPauses: true });
+  await t.rejects(prove(""), { hint: /Put # @total \$\.balance above the read/ });
+  await t.rejects(prove("# @total $.balanse"), /\$\.balanse is no number/);
+  await t.rejects(prove(TOTAL, 0), /writes do not move \$\.balance by the same step/);
+  await t.resolves(prove(`${TOTAL}\n# @expect $.balance >= 0\n# @allow loss $.balance`));
+});
+
+await t.test("lines that would have no effect are refused", async (t) => {
+  const refused = {
+    "# @total balance": /cannot read the total/,
+    "# @total $.a $.b": /cannot read the total/,
+    "# @total: $.a": /nearly the directive @total/,
+    "# total $.a": /nearly the directive @total/,
+    "# @allow loss": /needs a time/,
+    "# @allow loss 30": /needs a time/,
+    '# @allow partial "a': /cannot allow/,
+    "# @allow partially": /cannot allow/,
+    "# @allow partial orders": /no table or total/,
+  };
+  for (const [lines, error] of Object.entries(refused))
+    t.throws(() => parseRequestFile(fileWith(lines), "/a.http", {}), error, lines);
+  const byId = fileWith(TOTAL).replace("/wallet", "/wallet/{{id}}");
+  t.throws(() => parseRequestFile(byId, "/a.http", {}), /this read asks for one/);
+  const above = fileWith("", WRITE.replace("POST", `${TOTAL}\nPOST`));
+  t.throws(() => parseRequestFile(above, "/a.http", {}), /applies only to a read/);
+  const text = fileWith(`${TOTAL}\n# @allow loss 30 s a.b, "c d" $["e f"] # why`);
+  t.same(
+    parseRequestFile(text, "/a.http", {}).reads[0]?.allows?.totals,
+    ["a.b", "c d", '$["e f"]'].map((name) => ({ name, kind: "loss", lossMs: 30_000 })),
+  );
+});
