@@ -3,6 +3,7 @@
  * place is one VM as reached from one site, through that site's switch. A key space is a group of
  * places whose clients use the same keys.
  */
+
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteName, Topology, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -111,4 +112,17 @@ export function keySpacesOf<Target>(
       return { places: [first, ...rest], members, keysMax: Math.ceil(keysMax / groups.length) };
     });
   });
+}
+
+/**
+ * Each space has a load of its own, whose writes the totals of another would not count.
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function requireOneLoad(
+  spaces: readonly (KeySpace<unknown> & { requests?: { isExclusive: boolean } | undefined })[],
+): void {
+  const vms = spaces.flatMap(({ requests, places }) => (requests?.isExclusive ? [places[0].vm] : []));
+  if (new Set(vms).size === vms.length) return;
+  const why = "totals and overwritten values cannot be checked with disjoint keys";
+  throw new HarnessError("BAD_SCENARIO", why, { hint: "Set clients.keys to shared." });
 }

@@ -26,6 +26,7 @@ import {
   type KeySpace,
   keySpacesOf,
   placesOf,
+  requireOneLoad,
   type SiteTarget,
 } from "./places.ts";
 import { Backlog } from "./probe/backlog.ts";
@@ -33,7 +34,7 @@ import { slowerPeriodUs } from "./probe/capacity.ts";
 import { type LagMeter, startLagMeter } from "./probe/lag-meter.ts";
 import { type Probe, probeWrite, startProbe } from "./probe/probe.ts";
 import { ProbeCleaner } from "./probe/probe-cleaner.ts";
-import { choosePace, type ProbePace } from "./probe/probe-pace.ts";
+import { choosePace, oneAtATime, type ProbePace } from "./probe/probe-pace.ts";
 import { worstStatus } from "./probe/steadiness.ts";
 import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back/read-back.ts";
 import { awaitService, readyMsOf } from "./readiness.ts";
@@ -127,6 +128,7 @@ export class RunningLoad implements Workload {
       this.#spaces = spaces.map((space) => this.#withRequests(space));
     else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
     for (const { requests } of this.#spaces) await requests?.prove(readyMs, onProgress);
+    requireOneLoad(this.#spaces);
     if (spec.warmsEmulator === true) onProgress?.("warming the application");
     const places = this.#places.map((place) => this.#probedAt(place));
     const pace = await choosePace(clock, { spec, places, beganAt, deadline, isClosed });
@@ -288,16 +290,15 @@ export class RunningLoad implements Workload {
     const [place] = space.places;
     const target = { ...place.target, repeatFault: () => this.#repeatFault() };
     const setting = { ...spec, ...place, target, clock, earlierSetup };
-    const requests = traitsOf(spec.workload).requests?.open(setting);
-    return { ...space, scripts: null, requests };
+    return { ...space, scripts: null, requests: traitsOf(spec.workload).requests?.open(setting) };
   }
 
   #withScripts(space: KeySpace<Endpoint>): Space {
     const { seed, thinkMs, valueBytes = VALUE_BYTES } = this.#options.spec;
     const { members, keysMax, places } = space;
+    const { options } = this.#owner;
     const [{ prefix, target }] = places;
     if (members.length === 0) return { ...space, scripts: null };
-    const { options } = this.#owner;
     const { operations } = target;
     const scripts = new Scripts({
       ...this.#owner,
@@ -333,23 +334,23 @@ export class RunningLoad implements Workload {
     return { ...place, target: this.#requestsAt(place)?.endpoint(place.target) ?? place.target };
   }
 
-  #startProbe(place: ClientPlace<Endpoint>, { timeoutMs, ...timetable }: ProbePace): Probing {
+  #startProbe(place: ClientPlace<Endpoint>, planned: ProbePace): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
-    const { firstProbeKey = 0 } = spec;
+    const { firstProbeKey = 0, workload } = spec;
     const requests = this.#requestsAt(place);
     const { target } = this.#probedAt(place);
     const { operations, pace } = target;
+    const { timeoutMs, ...timetable } = oneAtATime(planned, requests?.turnMs, this.#places.length);
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;
     const seat = this.#systemSeat({ ...place, target }, { timeoutMs });
     const timeoutUs = 1_000 * (timeoutMs ?? TIMEOUT_MS);
-    const { replacesProbe } = traitsOf(spec.workload);
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,
       ...timetable,
       burst: spec.burst,
       crowdTimeoutUs: operations.includes("write") || requests ? timeoutUs : undefined,
-      backlog: replacesProbe ? new Backlog(timeoutUs, clock.now()) : undefined,
+      backlog: traitsOf(workload).replacesProbe ? new Backlog(timeoutUs, clock.now()) : undefined,
       choose: (slot) =>
         requests?.choose() ??
         (operations.includes("write") ? probeWrite(place.prefix, firstProbeKey + slot) : PING),

@@ -117,7 +117,11 @@ function whyUncheckedOf(total: Total): string | undefined {
   if (step === undefined) return "not in proportion to the writes";
   if (only("idle", controls).some(({ growth }) => growth !== 0))
     return "changing without any write or fault";
-  if (batchesOf(total).some(({ growth, earlyGrowth }) => earlyGrowth / step > Math.max(0, growth / step)))
+  if (
+    batchesOf(total).some(
+      ({ growth, earlyGrowth }) => earlyGrowth / step > Math.max(0, growth / step),
+    )
+  )
     return "keeping a write only for a while";
   if (variantsOf(total, step).length >= CONTROLS_NEEDED)
     return "out of proportion without a fault too";

@@ -120,7 +120,9 @@ export function atomicityOfTotals(totals: RunTotals): CheckResult {
   const isCompared = exact.length + Number(hasOtherReads || hasParts) > 1;
   const isInterrupted = load.some(({ isAcknowledged, isRetried }) => !isAcknowledged || isRetried);
   const clauses = [
-    isCompared && isInterrupted && `${allowed.length === 0 ? "none half done: " : ""}${describeAmounts(exact, all)}`,
+    isCompared &&
+      isInterrupted &&
+      `${allowed.length === 0 ? "none half done: " : ""}${describeAmounts(exact, all)}`,
     allowed.length > 0 && `@allow accepts that ${describeAmounts(allowed, all)}`,
   ].filter(Boolean);
   if (clauses.length > 0) {

@@ -167,9 +167,24 @@ await t.test("a failure prints the line that settles it", async (t) => {
   }
   const { stories } = await crashed(ledgerFile(BY_ID), { young: [], interrupted: ["orders"] });
   t.same(
-    stories.map(({ allow }) => allow?.above),
-    [["the write"], undefined],
-    "but none for a half-done write",
+    stories.map(({ allow }) => allow),
+    [
+      { line: "# @allow loss 40s", above: ["the write"] },
+      { line: "# @allow partial", above: ["read (a.http:8)"] },
+    ],
+    "a half-done write needs a line of its own",
+  );
+  for (const [name, verdict] of [
+    ["read", /^pass: @allow accepts/],
+    ["read-ledger", /^pass/],
+  ] as const)
+    t.match(await crashed(above(name, "# @allow partial"), { interrupted: ["orders"] }), {
+      atomicity: verdict,
+    });
+  t.match(
+    await crashed(above("read", "# @allow partial"), { young: ["orders"] }),
+    { durability: /^fail/ },
+    "but no acknowledged one",
   );
   t.equal(
     (await crashed(ledgerFile(BY_ID), { old: [], waitMs: 700_000 })).stories[0]?.allow,

@@ -182,7 +182,9 @@ await t.test("a worker's rows are checked, however late they come", async (t) =>
       const name = `every ${everyMs} ms, ${isDropped ? "with" : "without"} a lost job`;
       t.match(
         durability,
-        isDropped ? /^fail: at least 1 .*: mails has/ : /^pass: .* from (mails and orders|orders and mails)/,
+        isDropped
+          ? /^fail: at least 1 .*: mails has/
+          : /^pass: .* from (mails and orders|orders and mails)/,
         name,
       );
       t.equal(stories.length, Number(isDropped), name);

@@ -264,17 +264,15 @@ await t.test("an invariant must hold in the proof, and at rest", async (t) => {
   t.match(await alone.judge(), { consistency: /^fail/ }, "without another read");
 });
 
-await t.test("a write that overwrites one value is refused as such", async (t) => {
-  for (const path of ["motto", "motto/{{id}}"]) {
-    const motto = store(
-      () => 1,
-      (_, id): Reply => (id === "" || id === motto.last() ? [200, motto.last()] : [404]),
-    );
-    await t.rejects(proved(t, motto.shop, WRITE + read("read", path), FAST), {
-      message: /each write replaces the one before/,
-      hint: /workload module/,
-    });
-  }
+await t.test("a value that each write overwrites is refused if it is read by id", async (t) => {
+  const motto = store(
+    () => 1,
+    (_, id): Reply => (id === motto.last() ? [200, motto.last()] : [404]),
+  );
+  await t.rejects(proved(t, motto.shop, WRITE + read("read", "motto/{{id}}"), FAST), {
+    message: /each write replaces the one before/,
+    hint: /use neither \{\{id\}\}/,
+  });
 });
 
 for (const path of ["items", "items/{{id}}"]) {

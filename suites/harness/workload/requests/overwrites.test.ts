@@ -25,20 +25,23 @@ async function settings(t: Parameters<typeof proved>[0], text = FILE) {
   return { state, down, load, shop };
 }
 
-await t.test("the last acknowledged value passes, and so does one of unknown outcome", async (t) => {
-  const { state, down, load } = await settings(t);
-  t.match(load.purposes[0], "writes go one at a time");
-  state.next = [() => null, (title) => (state.titles.push(title), null)];
-  await load.write(2);
-  down.reads = 2;
-  const endings = await load.write(4);
-  t.same(
-    endings.map(({ kind }) => kind),
-    ["fail", "fail", "ok", "ok"],
-    "no write goes before the read",
-  );
-  t.match((await load.judge()).durability, /^pass: 7 of 7 acknowledged writes read back/);
-});
+await t.test(
+  "the last acknowledged value passes, and so does one of unknown outcome",
+  async (t) => {
+    const { state, down, load } = await settings(t);
+    t.match(load.purposes[0], "writes go one at a time");
+    state.next = [() => null, (title) => (state.titles.push(title), null)];
+    await load.write(2);
+    down.reads = 2;
+    const endings = await load.write(4);
+    t.same(
+      endings.map(({ kind }) => kind),
+      ["fail", "fail", "ok", "ok"],
+      "no write goes before the read",
+    );
+    t.match((await load.judge()).durability, /^pass: 7 of 7 acknowledged writes read back/);
+  },
+);
 
 await t.test("a value that goes back fails, although later writes replace it", async (t) => {
   for (const isNoticed of [true, false]) {

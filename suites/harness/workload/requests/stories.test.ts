@@ -71,7 +71,9 @@ await t.test("a half-done write has its request, its time, each read and the rem
     < 404 []
     for another write: 200 ["ID"]
   Commit all parts of the write in one transaction. If they are in several
-  stores, record the intent first, and finish or undo it at the start.`,
+  stores, record the intent first, and finish or undo it at the start.
+  If you accept that, put this line above read (a.http:8):
+    # @allow partial`,
   );
   for (const [name, text] of Object.entries(reports))
     t.match(text, /GET http:\/\/cluster\/ledger\/\d+[\s\S]*Commit all parts/, name);

@@ -1,7 +1,7 @@
 /** `@total`: a number that each write moves by the same step. */
 import t from "tap";
-import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { proved, shopWith } from "./shop.ts";
 
 const WRITE = "### write\nPOST http://cluster/pay\n\n{{id}}\n";
