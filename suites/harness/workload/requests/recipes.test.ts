@@ -11,13 +11,17 @@ class Tables extends Shop {
   /** The rows under each path. */
   readonly rows = new Map<string, unknown[]>();
   readonly keys = new Set<unknown>();
+  readonly titles: string[] = [];
+  orphans = 0;
   lastId = "";
   dropsReply = false;
 
   override handle: Shop["handle"] = ({ line, bytes, headers }): Reply => {
     const [method, table, id = ""] = line.split(/ ?\//);
     const path = `${table}/${id}`;
-    if (table === "audit") return [200, { drift: this.#count("orders") - this.#count("ledger") }];
+    if (table === "wallet") return [200, { balance: 5 * this.#count("orders") }];
+    if (table === "settings" && method === "PATCH") this.titles.push(bytes.toString());
+    if (table === "settings") return [200, { title: this.titles.at(-1) }];
     const rows = this.rows.get(path);
     if (method === "GET") return rows ? [200, table === "payments" ? rows : rows[0]] : [404];
     this.lastId = id;
@@ -33,6 +37,19 @@ class Tables extends Shop {
     return dropsReply ? null : [200, { job: this.#count("exports") }];
   };
 
+  /** `COUNT db`, `COUNT shop /data/uploads` and the recipe's SQL. */
+  readonly services = {
+    run: async ({ argv }: { argv: readonly string[] }) => {
+      const drift = this.#count("orders") - this.#count("ledger");
+      const rows = JSON.stringify(["db", null, "photos", this.#count("photos")]);
+      const stdout = Buffer.from(
+        argv.join().includes("NOT IN (SELECT order_id") ? `${drift}\n` : rows,
+      );
+      return { status: 0, stdout, stderr: "" };
+    },
+    inspect: async () => ({ kind: "folder", files: this.#count("photos") + this.orphans }) as const,
+  };
+
   #count(table: string): number {
     return [...this.rows.keys()].filter((path) => path.startsWith(`${table}/`)).length;
   }
@@ -45,6 +62,12 @@ class Tables extends Shop {
 /** What the crash does to a shop with the bug, and the check that must then fail. */
 const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> = {
   "Two tables": ["atomicity", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
+  "An orphaned file": [
+    "atomicity",
+    (shop) => shop.rows.delete(`photos/${shop.lastId}`) && shop.orphans++,
+  ],
+  "A balance": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
+  "A setting": ["durability", (shop) => shop.titles.pop()],
   "An upload": ["durability", (shop, id) => shop.rows.set(`photos/${id}`, [Buffer.alloc(0)])],
   "A background job": ["durability", (shop) => shop.rows.set(shop.lastJob, [{ state: "running" }])],
   "A retry": ["duplicates", (shop) => shop.keys.clear()],
@@ -68,11 +91,14 @@ for (const [, title = "", recipe = ""] of recipes) {
     const [check, bug] = BUGS[title] ?? [];
     for (const hasBug of [false, true]) {
       const shop = new Tables();
-      const load = await proved(t, shop, file, { skipsPauses: title !== "A retry" });
+      const load = await proved(t, shop, file, {
+        skipsPauses: title !== "A retry",
+        services: shop.services,
+      });
       await load.write(1);
       const oldId = shop.lastId;
       load.skip(60_000);
-      shop.dropsReply = title === "Two tables" || title === "A retry";
+      shop.dropsReply = ["Two tables", "An orphaned file", "A retry"].includes(title);
       await load.write(1);
       if (title === "An accepted loss") shop.rows.delete(`orders/${shop.lastId}`);
       if (hasBug) bug?.(shop, oldId);
