@@ -29,7 +29,7 @@ export function startsApplication(workload: string, topology: ClusterSpec): bool
 }
 
 /** Undefined unless the guest's compose file has been read. */
-function membersOf(topology: ClusterSpec): ComposeGuest | undefined {
+export function membersOf(topology: ClusterSpec): ComposeGuest | undefined {
   const { source } = guestOf(topology);
   return source && chooseMembers(source, topology.options);
 }

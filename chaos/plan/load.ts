@@ -32,6 +32,7 @@ import {
   withSurvivingSite,
 } from "./application.ts";
 import { parseOptions } from "./problems.ts";
+import { requireServicesOf } from "./services.ts";
 import { LOAD_FIELDS } from "./settings.ts";
 import { warmUpFor } from "./warm-up.ts";
 
@@ -167,6 +168,7 @@ export function requireFittingWorkload(plan: Plan): void {
   });
   if (isUrl(name)) originCheckOf(name, plan.topology)?.(addressOfUrl(name));
   requireHostsOf(name, plan.topology);
+  requireServicesOf(name, plan.topology);
 }
 
 function hostAndPortOf(url: string): { readonly host: string; readonly port: number } {

@@ -137,6 +137,8 @@ export interface ComposeStack {
   readonly copies?: StackCopies;
   /** What `faultline init` writes a scenario for. */
   starters?(): readonly StarterTarget[];
+  /** The services for which `faultline init` writes a `COUNT`. */
+  readonly counted?: readonly string[];
   /** Where `faultline init` suggests that clients connect, the likeliest first. */
   entrances?(env: StartContext["env"]): Promise<readonly Entrance[]>;
   /** As `validate`, for what only the whole plan shows, with the flags applied to it. */
@@ -230,6 +232,8 @@ export interface PlannedRun {
   /** The host in the URL of an HTTP workload. */
   readonly host?: string | undefined;
   readonly port?: number | undefined;
+  /** A service in which a request file runs a command. */
+  readonly service?: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

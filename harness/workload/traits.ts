@@ -11,8 +11,14 @@ import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
 import { PERIOD_MS, RequestLoad, type RequestSetting } from "./requests/load.ts";
 import { DRAIN_MS } from "./requests/sending/drain.ts";
+import { notesOnSkipping, servicesOf, withoutCommandReads } from "./requests/commands/uses.ts";
 import { unverifiableIn } from "./requests/sending/setup-record.ts";
-import { isRequestFile, type Origin, requestFileAt } from "./requests/syntax/file.ts";
+import {
+  isRequestFile,
+  type Origin,
+  type RequestFile,
+  requestFileAt,
+} from "./requests/syntax/file.ts";
 import type { SentInputs } from "./requests/syntax/inputs.ts";
 
 export interface WorkloadTraits {
@@ -37,16 +43,33 @@ export interface WorkloadTraits {
     readonly defaults: Readonly<Record<string, number>>;
     /** The note that names the requests that are not sent, if there are any. */
     ignored(): string | undefined;
-    hasRead(): boolean;
+    /** The services that its `COUNT` and `EXEC` name, each with its line. */
+    services(): readonly Origin[];
+    /** See the function of that name. */
+    notesOnSkipping(who: string, runsSetup: boolean): readonly string[];
+    hasRead(use?: FileUse): boolean;
     /** The longest time of its `@allow loss` lines. */
     allowedLossMs(): number | undefined;
     /** The place of a setup request whose effect a restart could undo unnoticed. */
     unverifiableSetup(): string | undefined;
     /** What another machine needs to read the same file. */
     inputs(): SentInputs;
-    /** With `isTimedOnly`, the writes are never read back. */
-    open(setting: RequestSetting & { readonly isTimedOnly?: boolean }): RequestLoad;
+    open(setting: RequestSetting & FileUse): RequestLoad;
   };
+}
+
+/** Which reads of a request file are left out. */
+interface FileUse {
+  /** All of them: the writes are never read back. */
+  readonly isTimedOnly?: boolean;
+  /** Those that are a `COUNT` or an `EXEC`. */
+  readonly skipsCommands?: boolean | undefined;
+}
+
+function fileFor(path: string, { isTimedOnly, skipsCommands }: FileUse = {}): RequestFile {
+  const file = requestFileAt(path);
+  if (isTimedOnly === true) return { ...file, reads: [] };
+  return skipsCommands === true ? withoutCommandReads(file) : file;
 }
 
 const OF_OPERATIONS: WorkloadTraits = { replacesProbe: false, data: "keys" };
@@ -67,13 +90,12 @@ function ofRequestFile(path: string): WorkloadTraits {
       ignored: () => requestFileAt(path).ignored,
       inputs: () => requestFileAt(path).inputs,
       defaults: { drainMs: DRAIN_MS },
-      hasRead: () => requestFileAt(path).reads.length > 0,
+      services: () => servicesOf(requestFileAt(path)),
+      notesOnSkipping: (who, runsSetup) => notesOnSkipping(requestFileAt(path), who, runsSetup),
+      hasRead: (use) => fileFor(path, use).reads.length > 0,
       allowedLossMs: () => allowedLossMsOf(requestFileAt(path).reads),
       unverifiableSetup: () => unverifiableIn(requestFileAt(path))?.at,
-      open({ isTimedOnly, ...setting }) {
-        const file = requestFileAt(path);
-        return new RequestLoad(isTimedOnly ? { ...file, reads: [] } : file, setting);
-      },
+      open: (setting) => new RequestLoad(fileFor(path, setting), setting),
     },
   };
 }

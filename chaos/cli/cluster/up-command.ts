@@ -14,6 +14,7 @@ import { probeClientOf } from "../../uses/cluster/console/latency-probe.ts";
 import { type UpOptions, withCluster } from "../../uses/cluster/up.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
+import { printSkippedReads } from "../shared/workload-notes.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
 import { placeOf } from "./place.ts";
 
@@ -36,6 +37,7 @@ export async function upCommand(
   const file = traitsOf(given.workload).requests
     ? await loadWorkload(given.workload, shell.cwd)
     : undefined;
+  printSkippedReads(file, { who: "a live cluster", runsSetup: false }, shell);
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   // The console sends the requests to a system without VMs.

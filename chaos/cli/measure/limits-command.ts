@@ -58,7 +58,7 @@ import { runSweep } from "../../uses/distance/run-sweep.ts";
 import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
-import { printWorkloadNotes } from "../shared/workload-notes.ts";
+import { printSkippedReads, printWorkloadNotes } from "../shared/workload-notes.ts";
 
 export interface LimitsOptions extends SweepFlags {
   readonly bed?: BedName;
@@ -121,6 +121,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
       : await loadSystem(options.system, shell.cwd, shell.env);
   const guest = await loadGuest(options.guest, shell.cwd);
   const { seed = 1 } = options;
+  const runsSetup = guestOf({ guest }).hasApplication === true;
   const bed = bedFor({ system }, bedWith(options.ssh, options.bed) ?? usualBedOf(guest));
   const onProgress = progressTo(shell, { isQuiet: options.json });
   const { settings, flags, workload, news } = await prepare(
@@ -146,6 +147,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     shell.out(printed);
   };
   printWorkloadNotes(workload?.name, shell);
+  printSkippedReads(workload?.name, { who: "limits", runsSetup }, shell);
   if (news !== "") onProgress(plainText(news));
   const run = { settings, origin, folder, env, signal, onProgress, onFailed, onAnswer };
   const swept = await runSweep({

@@ -6,6 +6,22 @@ import type { Shell } from "./shell.ts";
 
 /** @param workload the name that `loadWorkload` returned */
 export function printWorkloadNotes(workload: string | undefined, shell: Shell): void {
-  for (const note of traitsOf(workload).requests?.notes() ?? [])
+  printNotes(traitsOf(workload).requests?.notes() ?? [], shell);
+}
+
+/**
+ * For a command that skips the file's `COUNT` and `EXEC` reads.
+ * @throws HarnessError BAD_SCENARIO for an `EXEC` in the setup, unless it `runsSetup`
+ */
+export function printSkippedReads(
+  workload: string | undefined,
+  { who, runsSetup }: { readonly who: string; readonly runsSetup: boolean },
+  shell: Shell,
+): void {
+  printNotes(traitsOf(workload).requests?.notesOnSkipping(who, runsSetup) ?? [], shell);
+}
+
+function printNotes(notes: readonly string[], shell: Shell): void {
+  for (const note of notes)
     shell.err(`${wrap(escapeControls(`note: ${note}`), shell.errScreen.width).join("\n")}\n`);
 }

@@ -1,8 +1,10 @@
 /** Compares one reply with a yardstick, and describes each difference. */
+
 import type { ReadAnswer } from "../../record/request-details.ts";
 import { counted } from "../shared/wording.ts";
 import { CONTAINER, mentionsIn, ROWS } from "./answers.ts";
 import { copiesAt } from "./copies.ts";
+import { failedExitOf } from "./exit-status.ts";
 import {
   COUNT,
   IDS,
@@ -132,8 +134,11 @@ export function differencesOf(
 ): readonly Difference[] {
   if (yardstick.references.length === 0) return [];
   if (!yardstick.statuses.has(answer.status)) {
-    const usual = `is ${[...yardstick.statuses].join(" or ")}`;
-    const text = contrast("the status", `is ${answer.status}`, usual, yardstick);
+    const statuses = [answer.status, ...yardstick.statuses];
+    const isOfExit = statuses.some((it) => failedExitOf(it) !== undefined);
+    const [own, ...others] = isOfExit ? statuses.map((it) => failedExitOf(it) ?? 0) : statuses;
+    const subject = isOfExit ? "the exit status" : "the status";
+    const text = contrast(subject, `is ${own}`, `is ${others.join(" or ")}`, yardstick);
     return [{ kind: "status", path: `${answer.status}`, ...text }];
   }
   const found: Difference[] = [];

@@ -2,6 +2,7 @@
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
 import { meets, mentionsIn } from "./answers.ts";
 import { Comparison, type Fate, type Finding } from "./comparison.ts";
+import { describeStatus } from "./exit-status.ts";
 import { showsNewWrite, whyFindsAreDoubted, whyMissesAreDoubted } from "./read-state.ts";
 
 export interface Reading extends Finding {
@@ -55,7 +56,10 @@ export class FinalRead {
     if (status === null || read.by === "listing" || !showsNewWrite(read)) return reading;
     const isAlike = (other: ReadAnswer): boolean => other.status === status && !meets(other);
     if (read.controls.fresh.some(isAlike))
-      return { ...reading, doubt: `some new writes get status ${status} too, without a fault` };
+      return {
+        ...reading,
+        doubt: `some new writes get ${describeStatus(status)} too, without a fault`,
+      };
     const absent = [...read.proof.unwritten, ...read.proof.cut, ...read.controls.unwritten];
     // An interrupted write may be absent, for which some applications fail in changing words.
     const mayBeAbsent = !isAcknowledged && absent.some(isAlike);
@@ -85,7 +89,7 @@ export function isDoubled({ fate }: Finding): boolean {
 }
 
 export function errorOf({ doubt, answer }: Reading): string {
-  return doubt ?? answer.error ?? `status ${answer.status}`;
+  return doubt ?? answer.error ?? describeStatus(answer.status);
 }
 
 export function namesIn(readings: readonly Reading[]): readonly string[] {

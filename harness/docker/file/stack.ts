@@ -139,6 +139,16 @@ export function nodesNamed({ nodes }: Pick<Stack, "nodes">, host: string): reado
 }
 
 /**
+ * As for `docker compose exec`, an alias will not do.
+ * @throws HarnessError BAD_SCENARIO unless it is the name of a service that keeps running
+ */
+export function requireService({ nodes }: Pick<Stack, "nodes">, name: string): void {
+  if (nodes.some(({ service, isJob }) => service === name && !isJob)) return;
+  const services = new Map(nodes.map((node) => [node.service, { ...node, name: node.service }]));
+  throw unknownService({ nodes: [...services.values()] }, name);
+}
+
+/**
  * Resolves `localhost` to the service that publishes the port. Any other address stays as it is.
  * @throws HarnessError BAD_SCENARIO if no service publishes the port
  */

@@ -7,7 +7,7 @@
 import { parse } from "node:path";
 import type { Stack } from "../../docker/file/stack.ts";
 import type { ServerSystem, ServiceFacts, SystemDefinition, Timing } from "../../rig/definition.ts";
-import { entrancesOf, startersOf } from "../../servers/external/entrances/starters.ts";
+import { countedOf, entrancesOf, startersOf } from "../../servers/external/entrances/starters.ts";
 import { PROBE_PERIOD_MS } from "../../servers/protocols/contract.ts";
 import { copiesOf } from "./copies.ts";
 import { findingsOf } from "./findings.ts";
@@ -71,6 +71,7 @@ export function defineStack(
       services: servicesOf(stack),
       copies: copiesOf(stack),
       starters: () => startersOf(stack.nodes),
+      counted: countedOf(stack.nodes),
       entrances: (env) => entrancesOf(stack.nodes, env),
       validateRun: (spec, run) => validateRun(stack, spec, run),
     },

@@ -17,6 +17,7 @@ import {
 import { configSchema } from "../../../harness/docker/file/deployment.ts";
 import { isApplication } from "../../../harness/docker/file/kinds.ts";
 import { nodesOf } from "../../../harness/docker/file/stack.ts";
+import { parseRequestFile } from "../../../harness/workload/requests/syntax/file.ts";
 import type { Screen } from "../../../reports/support/screen.ts";
 import { guestOf } from "../../support/compose-guest.ts";
 import { scriptsOf } from "../../support/workflow.ts";
@@ -52,6 +53,25 @@ await t.test("a stack gets a starter, and a workflow that compares two faults", 
     /^exec faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
   );
   t.notMatch(readFileSync(join(cwd, WORKFLOW), "utf8"), "sudo");
+});
+
+await t.test("each known store gets a COUNT, so only the write is left to fill in", async (t) => {
+  const cwd = t.testdir({ ".git": {} });
+  const others = {
+    docs: { image: "mongo:8" },
+    blog: { image: "mariadb:11" },
+    cache: { image: "redis:7" },
+    viewer: { image: "mongo-express" },
+    seed: { image: "postgres:18", command: ["psql", "-f", "seed.sql"] },
+  };
+  const { advice } = await init(cwd, { ...STACK, ...others });
+  t.match(advice.join(), /: a request that stores something\.$/);
+  const text = readFileSync(join(cwd, "requests.http"), "utf8");
+  const filled = text.replace(/\{\{FILL_IN_(WRITE_PATH|FIELD)\}\}/g, "orders");
+  const { reads, notes } = parseRequestFile(filled, "/requests.http", {});
+  const counts = reads.map(({ name, command }) => `${name} ${command?.kind} ${command?.service}`);
+  t.same(counts.sort(), ["read-blog count blog", "read-db count db", "read-docs count docs"]);
+  t.same(notes, []);
 });
 
 await t.test("a given request file is named from the compose file's folder", async (t) => {

@@ -7,7 +7,7 @@ import { nodesOf } from "../../../../harness/docker/file/stack.ts";
 import { applicationOf } from "../../../../harness/guests/compose/project/application.ts";
 import type { ComposeGuest, Level } from "../../../../harness/guests/compose/read/members.ts";
 import { guestNameIn } from "../../../../harness/guests/compose/read/source.ts";
-import { entrancesOf } from "../../../../harness/servers/external/entrances/starters.ts";
+import { countedOf, entrancesOf } from "../../../../harness/servers/external/entrances/starters.ts";
 import { quoted } from "../../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
@@ -79,8 +79,9 @@ export async function writeGuestStarter(
     return ["--guest", guestNameIn(place, service), ...requests, ...flags, ...leaving];
   };
   const offerRequests = (): Part => {
-    const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0]) });
-    return { files, notes: adviceOn(entrances, files[0]?.state === "created") };
+    const counted = countedOf(nodes);
+    const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0], counted) });
+    return { files, notes: adviceOn(entrances, files[0]?.state === "created", counted) };
   };
   const sources = sourcesOf({ files: service.files, envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];

@@ -13,6 +13,7 @@ import type { GuestSource } from "../../../../harness/guests/compose/read/source
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
+import { notesOnSkipping } from "../../../../harness/workload/requests/commands/uses.ts";
 import { requestFileAt } from "../../../../harness/workload/requests/syntax/file.ts";
 import { type Line, mistake } from "../../../../harness/workload/requests/syntax/mistake.ts";
 import { addressOfUrl, traitsOf } from "../../../../harness/workload/traits.ts";
@@ -39,7 +40,9 @@ export function readLiveRequests(
       "Leave --workload out, and init writes a requests.http to fill in.",
     );
   const file = resolve(cwd, workload);
-  const { origins, inputs, notes } = requestFileAt(file);
+  const requests = requestFileAt(file);
+  const { origins, inputs } = requests;
+  const notes = [...requests.notes, ...notesOnSkipping(requests, "a live cluster", false)];
   const files = Object.keys({ ...inputs.files, ...inputs.binaries });
   for (const path of files) requireReadable(path);
   const stack = { nodes: nodesOf(config) };

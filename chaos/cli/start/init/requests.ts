@@ -8,11 +8,11 @@ export const REQUESTS_FILE = "requests.http";
 const OTHERS_MAX = 8;
 
 /**
- * Each placeholder is an unknown name, so a run refuses the file until they are replaced. One in
- * the second read only leaves that read out, with a note.
+ * Each placeholder is an unknown name, so a run refuses the file until they are replaced.
  * Django and Rails refuse a service's name as the host, so the requests name localhost.
+ * @param counted the services whose rows can be counted
  */
-export function requestsFor(entrance: Entrance | undefined): string {
+export function requestsFor(entrance: Entrance | undefined, counted: readonly string[]): string {
   const host = entrance?.publishedUrl === undefined ? "\nHost: localhost" : "";
   const at =
     entrance?.publishedUrl ?? entrance?.url ?? "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
@@ -26,7 +26,25 @@ Content-Type: application/json
 
 {"{{FILL_IN_FIELD}}": "faultline-{{id}}"}
 
+${counted.length === 0 ? readsAt(at, host) : countsOf(counted, `${at}/orders/{{id}}`)}`;
+}
+
+function countsOf(services: readonly string[], url: string): string {
+  const counts = services.map(
+    (service) => `### read-${service}
+# Checks the rows that each write adds to every table. Remove it if the write adds none here.
+COUNT ${service}
+`,
+  );
+  return `${counts.join("\n")}
 ###
+# Optional: a read by the id also shows which writes are lost, and checks their content.
+# Name it read, and send a request such as GET ${url}.
+`;
+}
+
+function readsAt(at: string, host: string): string {
+  return `###
 # An acknowledged write is lost unless this reply holds its id. The request may
 # list all writes, or fetch one by the id or by a field of the write's reply.
 # @name read
@@ -53,7 +71,11 @@ export function settingsBeside(requestFile: string): readonly string[] {
 }
 
 /** @param isNew false if the user's own file was kept */
-export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean): string[] {
+export function adviceOn(
+  [best, ...others]: readonly Entrance[],
+  isNew: boolean,
+  counted: readonly string[],
+): string[] {
   const shown = ({ url, publishedUrl = url, service }: Entrance): string =>
     publishedUrl === url ? url : `${publishedUrl} (${service})`;
   const listOf = (all: readonly Entrance[]): string =>
@@ -72,7 +94,7 @@ export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean)
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
     "a request that stores something",
-    "one that reads it back",
+    ...(counted.length === 0 ? ["one that reads it back"] : []),
   ];
   return [
     urls.length === 0 ? place : `${place} Other candidates: ${listOf(urls)}`,

@@ -123,6 +123,7 @@ export async function writeStackStarter(
   const files = (stack?.files ?? []).map(shown).join(",");
   const flags = systemWords(joinSystem({ files, envFile: envFile.map(shown), without }));
   const entrances = (await stack?.entrances?.(env)) ?? [];
+  const counted = stack?.counted ?? [];
   const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
   const runFlags = [...flags, "--workload", isDatabase ? url : `./${REQUESTS_FILE}`];
@@ -135,14 +136,14 @@ export async function writeStackStarter(
     return [path, scenarioOf(node, commandOf(path))] as const;
   });
   const written = createAll(folder, {
-    ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(entrances[0]) }),
+    ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(entrances[0], counted) }),
     ...Object.fromEntries(scenarios),
     [`${STACK_SCENARIOS}/${SCHEMA_FILE}`]: scenarioJsonSchema(),
     ...stackWorkflow(project, runFlags, scenarios.length > 0 ? STACK_SCENARIOS : null),
   });
   const notes = isDatabase
     ? ["The file has only a database, so its own client writes and reads back."]
-    : adviceOn(entrances, written[0]?.state === "created");
+    : adviceOn(entrances, written[0]?.state === "created", counted);
   const sources = sourcesOf({ files: stack?.files ?? [], envFile }, env);
   const needed = [
     ...sources.files,

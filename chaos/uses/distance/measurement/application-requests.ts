@@ -63,13 +63,14 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
     lastReplyAt: rig.lastReplyAt,
     deployment: { identity: rig.real ?? rig },
   };
-  const file = requests.open({ clock: rig.clientClock, target, options: workload.options });
+  const use = { options: workload.options, skipsCommands: true };
+  const file = requests.open({ clock: rig.clientClock, target, ...use });
   const { startMs } = client.application;
   await session
     .interruptibly(() => file.prove(startMs, experiment.onStep))
     .finally(() => file.close());
   const write = sourceOf(file.endpoint(endpoint));
-  if (!requests.hasRead()) return { write };
+  if (!requests.hasRead(use)) return { write };
   const writeOnce = async (): Promise<void> => {
     const writer = write.seat.dial({});
     await new Promise((done) => writer.invoke(PING.f, [], done));

@@ -31,6 +31,7 @@ import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
 
 const MAIN = wordsIn("api backend app application server web gateway");
 const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook studio");
+const MONGODB = /(^|\/)mongo(db(-\w+-server)?)?$/;
 const COMMAND_LINE = wordsIn("cli wp-?cli");
 /** These route by the site's public name, which a request to the service lacks. */
 const BY_HOST = wordsIn("traefik caddy nginx-proxy");
@@ -43,6 +44,15 @@ export function startersOf(nodes: readonly StackNode[]): readonly (StackNode & S
       !isCommandLine(node) &&
       nodes.find(({ service }) => service === node.service) === node,
   );
+}
+
+/** The services whose image suggests a store that a request file's `COUNT` knows. */
+export function countedOf(nodes: readonly StackNode[]): readonly string[] {
+  const isKnown = (node: StackNode): boolean =>
+    ["postgres", "mysql"].includes(protocolOf(node) ?? "") || MONGODB.test(imageNameOf(node));
+  return startersOf(nodes)
+    .filter(isKnown)
+    .map(({ service }) => service);
 }
 
 /** Such as the `wordpress:cli` container that installs a site. */

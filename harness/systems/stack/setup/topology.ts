@@ -9,6 +9,7 @@ import {
   behindPublished,
   CLIENT_NODES,
   nodesNamed,
+  requireService,
   type Stack,
   type StackNode,
   unknownService,
@@ -118,6 +119,7 @@ export function validateRun(stack: Nodes, spec: SystemSpec, run: PlannedRun): vo
   const { hosts, links, clientLinks = [], sites = {} } = topologyOf(stack, spec);
   if (host !== undefined)
     requireNodes(stack, behindPublished(stack, { address: host, port }).address);
+  if (run.service !== undefined) requireService(stack, run.service);
   const isApart = ({ dialler, listener }: LinkName): boolean =>
     dialler !== CLIENT_NODES.b && sites[dialler] !== sites[listener];
   const wantsSiteB = targets.includes("site-b") && siteB === undefined;
