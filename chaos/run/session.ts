@@ -73,6 +73,8 @@ export class RunSession {
   machine: MachineWatch | null = null;
   /** A suite may write before the load starts, and a write-back would hide a missing fsync. */
   hasOwnClients = false;
+  /** The load leaves out a request file's `COUNT` and `EXEC` reads. */
+  skipsCommands = false;
   #workload: Workload | null = null;
   readonly #guestLogs: GuestLogs | null;
   #faultPhaseEnd: FaultPhaseEnd | null = null;
@@ -119,8 +121,9 @@ export class RunSession {
     const { spec, probePeriodMs, choosesRate } = load;
     const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
+    const own = { probePeriodMs, choosesRate, ...(this.skipsCommands && { skipsCommands: true }) };
     const workload = await rig
-      .startWorkload({ ...spec, ...this.#probeKeys, probePeriodMs, choosesRate }, onProgress)
+      .startWorkload({ ...spec, ...this.#probeKeys, ...own }, onProgress)
       .catch((error: unknown) => {
         this.#guestLogs?.reportErrors();
         throw error;

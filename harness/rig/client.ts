@@ -83,6 +83,8 @@ export interface WorkloadSpec {
   readonly probePeriodMs?: number | undefined;
   /** The probe is slower than `probePeriodMs` if the system does not sustain that rate. */
   readonly choosesRate?: boolean | undefined;
+  /** The reads of a request file that are a `COUNT` or an `EXEC` are left out. */
+  readonly skipsCommands?: boolean;
   /** An emulator runs the application, so the load warms it first, and opens few writes at once. */
   readonly warmsEmulator?: boolean;
   /** The probe then waits for as long as that took plus this, if `timeoutMs` is shorter. */

@@ -36,7 +36,7 @@ await t.test("so are commands without services, and in a live cluster's setup", 
     status: 4,
     err: /count\.http:6: COUNT and EXEC need the services of a compose file/,
   });
-  t.match(await inProject(cwd, "up --workload setup.http"), {
+  t.match(await inProject(cwd, "up --guest redis --workload setup.http"), {
     status: 4,
     err: /setup\.http:2: a live cluster cannot run an EXEC in the setup/,
   });

@@ -6,6 +6,7 @@ import type { Endpoint } from "../../../../harness/rig/connection.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { guestEndpoint } from "../../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../../harness/workload/clients/http.ts";
+import { relayedServices } from "../../../../harness/workload/clients/service-relay.ts";
 import { createRecorder } from "../../../../harness/workload/history/recorder.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
@@ -60,6 +61,7 @@ export async function openApplication(experiment: Experiment): Promise<Applicati
   // With this identity, the clients of the failover do not repeat the setup.
   const target = {
     ...endpoint,
+    services: relayedServices(),
     lastReplyAt: rig.lastReplyAt,
     deployment: { identity: rig.real ?? rig },
   };

@@ -110,6 +110,7 @@ export async function runPoint(
     const record = recordIn(runDir, { plan, startedAt: new Date(), environment: factsOfMachine() });
     const origin = { commit: commitOf(packageRoot()), replay: job.replay };
     session = new ScriptedSession(started.rig, { plan, record, signal, ...origin });
+    session.skipsCommands = true;
   } catch (error: unknown) {
     await started.rig.teardown();
     throw error;
