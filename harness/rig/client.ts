@@ -9,6 +9,7 @@ import type { Socket } from "node:net";
 import type { Dial, PingSession } from "../../node/native/ping/contract.ts";
 import type { HistoryLine, KeyRead, Micros } from "../record/types.ts";
 import type { Address, Clock, DialOptions, SystemSession } from "./connection.ts";
+import type { Services } from "./services.ts";
 import type { SiteName } from "./spec.ts";
 
 export interface Client {
@@ -20,6 +21,8 @@ export interface Client {
   connect(site: SiteName, options?: DialOptions, vm?: string): SystemSession;
   /** Present where the nodes have a network of their own, in which `to` is a host name. */
   readonly tunnel?: (site: SiteName, to: Address) => Socket;
+  /** Present if the nodes are the services of a compose file. */
+  readonly services?: Services | undefined;
   /** The time in which those connections run. */
   readonly clientClock: Clock;
   /** Absent where the history goes straight to the run folder. */

@@ -116,7 +116,7 @@ export interface ReusableDeployment {
   /** Hides the system's own secrets. It would not recognize one that has been cut or wrapped. */
   readonly redact?: (text: string) => string;
   /** Starts another copy of the system, with data of its own. The caller must stop it. */
-  startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
+  startCopy?(): Promise<Pick<Endpoint, "tunnel" | "services"> & { stop(): Promise<unknown> }>;
   /** For the comparison of its capacity with that copy's (workload/requests/read-back/slots.ts). */
   readonly slots?: {
     /** How many requests it may get at once. 0 if the comparison does not apply. */

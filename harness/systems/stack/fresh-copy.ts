@@ -27,7 +27,7 @@ export class FreshCopy {
     const withoutFaults = { spare: undefined, diskFaults: [], diskSteps: [] };
     this.#starting = this.#startStack({ ...this.#context, runDir, onProgress, ...withoutFaults });
     const rig = await this.#starting;
-    return { tunnel: rig.tunnel?.bind(rig, "a"), stop: () => this.stop() };
+    return { tunnel: rig.tunnel?.bind(rig, "a"), services: rig.services, stop: () => this.stop() };
   }
 
   /** Removes the copy, if there is one. Every call resolves to what could not be removed. */

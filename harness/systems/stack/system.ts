@@ -176,6 +176,7 @@ export class StackSystem {
         : { withoutDevices: NO_DEVICES }),
       clients: () => this.#addresses,
       tunnel: (site: SiteName, to: Address) => this.#servers.tunnel(site, to),
+      services: this.#servers.endpoint("a").services,
       teardown: () => this.teardown(this.#context.spare),
     });
   }

@@ -89,25 +89,26 @@ WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
   AND CAST(table_schema AS BINARY) NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
 `;
 
-const MONGODB = `
+/** The legacy shell cannot read its environment, so the login goes to standard input. */
+const MONGODB = String.raw`
 count_mongodb() {
-  FAULTLINE_USER=$(setting MONGO_INITDB_ROOT_USERNAME) || exit
-  FAULTLINE_PASSWORD=$(setting MONGO_INITDB_ROOT_PASSWORD) || exit
-  export FAULTLINE_USER FAULTLINE_PASSWORD
-  "$1" --quiet --norc --eval "$FAULTLINE_MONGODB"
+  user=$(setting MONGO_INITDB_ROOT_USERNAME) || exit
+  password=$(setting MONGO_INITDB_ROOT_PASSWORD) || exit
+  printf '%s\n%s\n%s' "$FAULTLINE_TIMEOUT_MS" "$user" "$password" |
+    "$1" --quiet --norc --eval "$FAULTLINE_MONGODB"
 }
 `;
 
 /** Only a replica set has snapshots, from MongoDB 5.0 (wire version 13), and not of every collection. */
-const MONGODB_JS = `
-function setting(name) { return typeof process === "undefined" ? _getEnv(name) : process.env[name]; }
+const MONGODB_JS = String.raw`
+const input = typeof process === "undefined" ? cat("/dev/stdin") : require("fs").readFileSync(0, "utf8");
+const [timeoutMs, user, ...password] = input.split("\n");
 function run(name, command) {
   const reply = db.getSiblingDB(name).runCommand(command);
   if (!reply.ok) throw new Error(reply.errmsg);
   return reply;
 }
-if (setting("FAULTLINE_USER"))
-  db.getSiblingDB("admin").auth(setting("FAULTLINE_USER"), setting("FAULTLINE_PASSWORD"));
+if (user) db.getSiblingDB("admin").auth(user, password.join("\n"));
 db.getMongo().setReadPref("primaryPreferred");
 const collections = [];
 for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databases) {
@@ -118,7 +119,7 @@ for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databa
 const server = run("admin", { isMaster: 1 });
 const time = server.maxWireVersion >= 13 && server.lastWrite && server.lastWrite.opTime.ts;
 for (const [name, info] of collections) {
-  const maxTimeMS = Number(setting("FAULTLINE_TIMEOUT_MS"));
+  const maxTimeMS = Number(timeoutMs);
   const command = { aggregate: info.name, pipeline: [{ $count: "rows" }], cursor: {}, maxTimeMS };
   if (time && info.type === "collection" && !info.options.capped)
     command.readConcern = { level: "snapshot", atClusterTime: time };
