@@ -9,9 +9,9 @@ import { allowedLossMsOf } from "../check/requests/allowances.ts";
 import type { Address } from "../rig/connection.ts";
 import { CLUSTER_HOST } from "./clients/http.ts";
 import { isUrl } from "./registry.ts";
+import { notesOnSkipping, servicesOf, withoutCommandReads } from "./requests/commands/uses.ts";
 import { PERIOD_MS, RequestLoad, type RequestSetting } from "./requests/load.ts";
 import { DRAIN_MS } from "./requests/sending/drain.ts";
-import { notesOnSkipping, servicesOf, withoutCommandReads } from "./requests/commands/uses.ts";
 import { unverifiableIn } from "./requests/sending/setup-record.ts";
 import {
   isRequestFile,

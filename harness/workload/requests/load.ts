@@ -359,7 +359,11 @@ export class RequestLoad {
     const copy = await target.deployment?.startCopy?.();
     if (copy === undefined) throw new Error("no fresh copy of this system can be started");
     const application = new Application(this.#reader.application.file);
-    const reader = this.#readerOf(application, { ...target, tunnel: copy.tunnel });
+    const reader = this.#readerOf(application, {
+      ...target,
+      tunnel: copy.tunnel,
+      services: copy.services,
+    });
     try {
       return await use(reader);
     } finally {

@@ -99,7 +99,10 @@ count_mongodb() {
 }
 `;
 
-/** Only a replica set has snapshots, from MongoDB 5.0 (wire version 13), and not of every collection. */
+/**
+ * Each command costs mongosh several milliseconds, so one counts many collections, from MongoDB 4.4
+ * (wire version 9). Only a replica set has snapshots, from 5.0 (13), and only of plain collections.
+ */
 const MONGODB_JS = String.raw`
 const input = typeof process === "undefined" ? cat("/dev/stdin") : require("fs").readFileSync(0, "utf8");
 const [timeoutMs, user, ...password] = input.split("\n");
@@ -110,21 +113,28 @@ function run(name, command) {
 }
 if (user) db.getSiblingDB("admin").auth(user, password.join("\n"));
 db.getMongo().setReadPref("primaryPreferred");
-const collections = [];
+function count(name, collections, options) {
+  const stagesOf = (index) => [{ $count: "rows" }, { $addFields: { index } }];
+  const others = collections.slice(1).map((coll, index) => ({ $unionWith: { coll, pipeline: stagesOf(index + 1) } }));
+  const pipeline = stagesOf(0).concat(others);
+  const command = { aggregate: collections[0], pipeline, cursor: { batchSize: 1000 }, maxTimeMS: Number(timeoutMs) };
+  const rows = collections.map(() => 0);
+  for (const found of run(name, Object.assign(command, options)).cursor.firstBatch)
+    rows[found.index] = Number(found.rows);
+  print(collections.map((it, index) => JSON.stringify([name, null, it, rows[index]])).join("\n"));
+}
 for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databases) {
   if (name === "local" || name === "config") continue;
-  for (const info of db.getSiblingDB(name).getCollectionInfos())
-    if (info.type !== "view" && !info.name.startsWith("system.")) collections.push([name, info]);
-}
-const server = run("admin", { isMaster: 1 });
-const time = server.maxWireVersion >= 13 && server.lastWrite && server.lastWrite.opTime.ts;
-for (const [name, info] of collections) {
-  const maxTimeMS = Number(timeoutMs);
-  const command = { aggregate: info.name, pipeline: [{ $count: "rows" }], cursor: {}, maxTimeMS };
-  if (time && info.type === "collection" && !info.options.capped)
-    command.readConcern = { level: "snapshot", atClusterTime: time };
-  const [found] = run(name, command).cursor.firstBatch;
-  print(JSON.stringify([name, null, info.name, found ? Number(found.rows) : 0]));
+  const plain = [];
+  for (const info of db.getSiblingDB(name).getCollectionInfos()) {
+    if (info.type === "view" || info.name.startsWith("system.")) continue;
+    if (info.type === "collection" && !info.options.capped) plain.push(info.name);
+    else count(name, [info.name], {});
+  }
+  const { maxWireVersion, lastWrite } = run("admin", { isMaster: 1 });
+  const atClusterTime = maxWireVersion >= 13 && lastWrite && lastWrite.opTime.ts;
+  const options = atClusterTime ? { readConcern: { level: "snapshot", atClusterTime } } : {};
+  while (plain.length > 0) count(name, plain.splice(0, maxWireVersion >= 9 ? 100 : 1), options);
 }
 `;
 
