@@ -305,7 +305,8 @@ function refuseOutsideLocal(
   { hostCommand, keepCluster, seeds }: RunFlags,
 ): void {
   const isHere = usesChildProcesses(bed) || usesServices(bed);
-  if (!isHere && (hostCommand !== undefined || keepCluster)) {
+  const isKeptAway = keepCluster && !usesContainers(bed);
+  if (!isHere && (hostCommand !== undefined || isKeptAway)) {
     throw new UsageError(
       "--host-command and --keep-cluster are for real processes",
       "Add --bed local, or leave them out.",

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import { connectRpc } from "../../../harness/bed/compose/rpc.ts";
+import { COMMAND_PORT } from "../../../harness/guests/compose/manifest/layout.ts";
 import type { Services } from "../../../harness/rig/services.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook, edit, eventually } from "../../support/protected-stack.ts";
@@ -29,6 +30,11 @@ const CLIENT = `
     return found.bytes?.length > 1e6 ? { length: found.bytes.length } : found;
   };
   connectRpc({ ...services, inspect }, process.stdin, process.stdout);`;
+
+/** Connects to the VM's port for commands, at the members' gateway. */
+const KNOCK = `perl -e 'socket S, 2, 1, 0;
+  connect S, pack "S n C4 x8", 2, ${COMMAND_PORT}, 172, 16, 255, 1 or die;
+  print "closed" if !sysread S, $_, 1'`;
 
 async function servicesOfCluster(t: Test): Promise<Services> {
   const filter = `--filter=name=-${process.pid}-.*-controller$`;
@@ -69,7 +75,7 @@ async function checkSizes(t: Test, services: Services, service: string, scale: n
 }
 
 for (const level of [2, 3] as const) {
-  await t.test(`commands at Level ${level}`, options, async (t) => {
+  await t.test(`commands at Level ${level}`, { ...options }, async (t) => {
     const cwd = copyOfGuestbook(t);
     const added = toolServices(cwd, "inside") + toolServices(cwd, "outside");
     edit(cwd, "compose.yml", "\nservices:", `\nservices:${added}`);
@@ -90,6 +96,8 @@ for (const level of [2, 3] as const) {
     }
     if (level === 2)
       t.same(await shell("cat /dev/zero"), { error: "inside sent more than 64 MiB" });
+
+    if (level === 3) t.match(await shell(KNOCK), { stdout: "closed" }, "a member is not served");
 
     const database = shellIn(services, "db");
     const startedAt =

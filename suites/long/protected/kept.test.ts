@@ -1,0 +1,37 @@
+/** `run --keep-cluster` with a compose guest. Its commands are run as printed. */
+import { execa } from "execa";
+import t from "tap";
+import { faultline } from "../../support/command.ts";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { copyOfGuestbook } from "../../support/protected-stack.ts";
+import { latestVerdict, leftOf } from "../../support/stacks.ts";
+
+const options = { skip, timeout: 900_000 };
+t.setTimeout(2 * options.timeout);
+
+/** The indented lines below a heading. */
+function commandAfter(heading: string, output: string): string {
+  return new RegExp(`${heading}\n((?: {2}.*\n)+)`).exec(output)?.[1] ?? "false";
+}
+
+for (const level of [2, 3]) {
+  await t.test(`a failed run at Level ${level} keeps its database`, { ...options }, async (t) => {
+    const cwd = copyOfGuestbook(t);
+    const line = `run level${level}/kill-active --guest ./compose.yml#db --max-downtime 1ms`;
+    const running = faultline(`${line} --keep-cluster`, cwd);
+    t.teardown(() => running.stop());
+    const printed = await running.prints(/The cluster stays up.*kill -INT \d+\n/s, options.timeout);
+    t.comment(printed);
+    const open = commandAfter("Open db:", printed);
+    const input = "\\pset pager off\nSELECT now();\n\\q\n";
+    // `script` provides the terminal.
+    const opened = await execa("script", ["-qec", open, "/dev/null"], { input, reject: false });
+    t.match(opened, { exitCode: 0, stdout: /\(1 row\)/ }, "the database opens");
+    t.notMatch(printed, "open-sesame");
+    await execa("sh", ["-c", commandAfter("another terminal:", printed)]);
+    t.equal((await running.ended).exitCode, 130, "as after any Ctrl-C");
+    t.equal(latestVerdict(cwd).verdict, "fail");
+    const [project = "none"] = /(?<=the Compose project )[\w-]+/.exec(printed) ?? [];
+    t.same(await leftOf(project), []);
+  });
+}
