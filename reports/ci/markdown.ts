@@ -33,7 +33,7 @@ export function renderMarkdown(summary: RunSummary): string {
       .slice(0, FAILURES_MAX)
       .flatMap(({ run, title }) => [
         `**FINDING** ${markdownText(title)}`,
-        ...quoteTexts(run).map((line) => `    ${plainText(line)}`),
+        ...quoteTexts(run).map(codeLine),
       ]),
     ...(comparison.length === 0 ? [] : [tableBlock(comparison)]),
     ...baselineNotes(summary).map(markdownText),
@@ -47,6 +47,9 @@ export function renderMarkdown(summary: RunSummary): string {
   return `${blocks.join("\n\n")}\n\n`;
 }
 
+/** An indented code block has no closing fence that its text could contain. */
+const codeLine = (line: string): string => `    ${plainText(line)}`;
+
 function tableBlock(table: readonly (readonly string[])[]): string {
   const [header = [], ...rows] = table.map((row) => row.map(markdownText));
   const rule = header.map((_, column) => (column < TEXT_COLUMNS ? "---" : "---:"));
@@ -57,13 +60,8 @@ function failureBlocks({ group, name, status, why, replay, run }: TestCase): rea
   const quotes = run === undefined ? [] : quoteTexts(run.verdict);
   const reasons = why.filter((line) => !quotes.includes(line));
   const text = `${group}, ${name}: ${reasons.join("; ")}`.slice(0, REASON_LENGTH_MAX);
-  // An indented code block has no closing fence that its text could contain.
-  const code = [...quotes, ...(replay === undefined ? [] : [replay])].map(
-    (line) => `    ${plainText(line)}`,
-  );
-  const story = (run === undefined ? [] : storyTexts(run.verdict)).map(
-    (line) => `    ${plainText(line)}`,
-  );
+  const code = [...quotes, ...(replay === undefined ? [] : [replay])].map(codeLine);
+  const story = (run === undefined ? [] : storyTexts(run.verdict)).map(codeLine);
   const told = story.length === 0 ? [] : [story.join("\n")];
   return [`**${status.toUpperCase()}** ${markdownText(text)}`, ...told, ...code];
 }

@@ -59,18 +59,14 @@ interface Share {
 
 /** By scenario. */
 export function trendsOf(builds: readonly Build[]): readonly Trend[] {
-  const shares = new Map<string, Share[]>();
   const sorted = builds.toSorted((left, right) => left.date.localeCompare(right.date));
   const trunk = trunkOf(builds);
   const seriesIn = seriesFinder(sorted, trunk);
-  for (const build of sorted) {
+  const all = sorted.flatMap((build) => {
     const points = build.runs.map((run) => ({ ...run, ...seriesIn(run) }));
-    for (const [key, runs] of groupBy(points, seriesKey)) {
-      const earlier = shares.get(key) ?? [];
-      earlier.push({ build, runs });
-      shares.set(key, earlier);
-    }
-  }
+    return [...groupBy(points, seriesKey)].map(([key, runs]) => ({ key, build, runs }));
+  });
+  const shares = groupBy(all, ({ key }) => key);
   return [...shares.keys()].sort().flatMap((key) => {
     const branches = groupBy(shares.get(key) ?? [], ({ build }) => build.project.branch ?? "");
     return [...branches.values()].map((own) => {

@@ -11,14 +11,8 @@ import { note } from "./parts.ts";
 import { runPage } from "./run.ts";
 
 export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
-  const {
-    skipped = [],
-    notes = [],
-    summary,
-    regressions = [],
-    trends = [],
-    failedTests = [],
-  } = batch;
+  const given = { skipped: [], notes: [], regressions: [], trends: [], failedTests: [], ...batch };
+  const { skipped, notes, summary, regressions, trends, failedTests } = given;
   const verdict = batch.verdict ?? worstVerdict(decisive(runs).map((run) => run.verdict.verdict));
   const word = verdict.toUpperCase();
   const [first] = runs;
@@ -35,8 +29,5 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
     });
     return page(`${word} ${first.verdict.scenario}`, body);
   }
-  return page(
-    `${word} ${counted(runs.length, "run")}`,
-    manyRunsPage(runs, { verdict, skipped, notes, summary, regressions, trends, failedTests }),
-  );
+  return page(`${word} ${counted(runs.length, "run")}`, manyRunsPage(runs, { ...given, verdict }));
 }

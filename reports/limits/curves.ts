@@ -6,6 +6,7 @@
  * `Limit` is the distance at which the first objective fails. A `Judgement` is the yes, no or
  * undecided for one objective or requirement.
  */
+import type { Summary } from "../../harness/check/shared/stats.ts";
 import type { LatencyMetric, Metric, Objective } from "./objective.ts";
 import type { Basis, Measurement, RequestSeries, Sweep } from "./sweep.ts";
 
@@ -159,11 +160,7 @@ export const DOUBTS = {
 } as const;
 export type Doubt = keyof typeof DOUBTS;
 
-export interface Latency {
-  readonly n: number;
-  readonly p50: number | null;
-  readonly p99: number | null;
-}
+export type Latency = Pick<Summary, "n" | "p50" | "p99">;
 
 type RawSamples =
   | "writesMs"

@@ -1,5 +1,7 @@
 /** Parts that the terminal reports share: the coloured verdict, and the seeds that did not pass. */
+
 import type { Verdict } from "../../harness/record/types.ts";
+import type { BatchSummary } from "../model/batch.ts";
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 
@@ -12,13 +14,7 @@ export const COLOURS = {
 
 const SEEDS_SHOWN_MAX = 5;
 
-interface Seed {
-  readonly seed: number;
-  readonly verdict: Verdict;
-  readonly why: readonly string[];
-  readonly replay: string;
-  readonly record: string;
-}
+type Seed = Omit<BatchSummary["results"][number], "interruptionMs">;
 
 export function verdictWord(verdict: Verdict, screen: Screen): string {
   const paint = painter(screen);

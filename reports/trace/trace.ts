@@ -4,6 +4,7 @@
  * low-information events, which are hidden by default.
  */
 
+import { countsOf } from "../../harness/check/shared/stats.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";
 import { type Processes, processesIn } from "./columns.ts";
@@ -55,10 +56,7 @@ export function traceOf(
   const isShown = ({ noise }: Row): boolean => options.all || noise === null;
   const relevant = every.filter(keeper.value);
   const kept = relevant.filter(isShown);
-  const leftOut = new Map<string, number>();
-  for (const { noise } of relevant.filter((row) => !isShown(row))) {
-    if (noise !== null) leftOut.set(noise, (leftOut.get(noise) ?? 0) + 1);
-  }
+  const leftOut = countsOf(options.all ? [] : relevant.flatMap(({ noise }) => noise ?? []));
   const place = around && placeOf(around.event, every);
   if (place?.ok === false) return place;
   const window = around && place && windowOf(place, around.lines, every, kept);

@@ -51,7 +51,7 @@ export function fileFlagsOf({ topology, workload }: Plan, cwd: string): string {
           .map((path) => shortPath(path, cwd))
           .join();
   return Object.entries({ system, guest, workload: workload.name })
-    .filter(([flag, name]) => (flag === "system" ? isModulePath(name) : isModulePath(name)))
+    .filter(([, name]) => isModulePath(name))
     .flatMap(([flag, name]) =>
       flag === "system" ? systemWords(name, shown) : [`--${flag}`, shown(name)],
     )

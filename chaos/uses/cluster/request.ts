@@ -4,8 +4,8 @@
  */
 
 import * as v from "valibot";
-import { HarnessError } from "../../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
+import { unknownRequest } from "./control/control.ts";
 
 /** One kind of request to a live cluster. Its arguments and its answer travel as JSON. */
 export interface Request<Args, Answer> {
@@ -30,9 +30,4 @@ export function defineRequest<Args, Parsed, Answer>(
       return handle(context, parsed.output);
     },
   };
-}
-
-export function unknownRequest(why: string): HarnessError {
-  const hint = "The command and the cluster may be of different versions.";
-  return new HarnessError("BAD_SCENARIO", `no such request: ${why}`, { hint });
 }

@@ -23,26 +23,22 @@ import { MachineLog } from "./alerts/machine-log.ts";
 import type { LiveApplication } from "./application.ts";
 import type { LiveContext } from "./context.ts";
 import { clusterFolder, removeClusterFile, writeClusterFile } from "./control/cluster-file.ts";
-import type { ClusterStatus, ControlRequest } from "./control/control.ts";
+import { type ClusterStatus, type ControlRequest, unknownRequest } from "./control/control.ts";
 import { type ControlServer, startControlServer } from "./control/control-server.ts";
 import { retryExited } from "./exits.ts";
 import { IncidentWatch } from "./incidents/watch.ts";
-import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";
 import { stateOf, statusOf } from "./status.ts";
 import { keepWritingBack } from "./write-back.ts";
 
-export interface ServiceOptions {
+export interface ServiceOptions
+  extends Partial<
+    Pick<LiveContext, "planRestart" | "routeFactor" | "unit" | "guest" | "project" | "dataDir">
+  > {
   readonly name: string;
   /** Where other commands look for cluster files. */
   readonly folder: string;
   readonly level: number;
-  readonly planRestart?: LiveContext["planRestart"];
-  readonly routeFactor?: number;
-  readonly unit?: LiveContext["unit"];
-  readonly guest?: LiveContext["guest"];
-  readonly project?: LiveContext["project"];
-  readonly dataDir?: LiveContext["dataDir"];
   readonly application?: LiveApplication | undefined;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];

@@ -69,13 +69,13 @@ export class Sweeper {
       (system ?? isExternal ?? this.#sweep.sites ?? slowerFlushMs) === undefined &&
       measurements.every((point) => point.level !== level);
     const planned = { ...method, isAsked: settings.sites.length === 1, countsFromOtherSite };
-    await this.#addLevel(this.#specOf(level, sites), planned, this.#labelled(label), share);
+    await this.#addLevel(specOf(this.#run, level, sites), planned, this.#labelled(label), share);
   }
 
   /** Adds a point of the DR curve. */
   async addRecoverySite({ linkDelayMs }: Sites, label: string): Promise<void> {
     const { method } = this.#run.settings;
-    const spec = { ...this.#specOf(this.#sweep.levels[0] ?? 2), dr: 2 * linkDelayMs };
+    const spec = { ...specOf(this.#run, this.#sweep.levels[0] ?? 2), dr: 2 * linkDelayMs };
     const job = isBeyondRealHosts(method) ? onDecidingBed(method) : method;
     await this.#add("drMeasurements", spec, { ...job, objectives: [], basis: undefined }, label);
   }
@@ -89,14 +89,8 @@ export class Sweeper {
   async countShipped(): Promise<void> {
     const { method } = this.#run.settings;
     if (method.isDatabase || method.isBytesOnly || this.#sweep.shipped !== undefined) return;
-    const job = {
-      ...onDecidingBed(method),
-      impairment: null,
-      isCounted: true,
-      trial: { isCountOnly: true },
-    } as const;
-    const spec = { ...this.#specOf(2), dr: 0 };
-    const result = await this.#runner.measure(spec, job, "counting the load's bytes", "-trial");
+    const job = { ...method, impairment: null, isCounted: true };
+    const result = await this.#countBytes({ ...specOf(this.#run, 2), dr: 0 }, job);
     this.#sweep.shipped = result?.bandwidth?.needed;
   }
 
@@ -133,7 +127,7 @@ export class Sweeper {
         const isSound = sweep.measurements.every((point) => !unmetRequirement(point, sweep.basis));
         const isLatencyOnly = isLatency && isSound && isCovered;
         await this.#addLevel(
-          this.#specOf(level, sites),
+          specOf(this.#run, level, sites),
           { ...method, isLatencyOnly },
           this.#labelled("search"),
         );
@@ -141,8 +135,9 @@ export class Sweeper {
     }
   }
 
-  #specOf(level: number, sites?: Sites): ClusterSpec {
-    return specOf(this.#run, level, sites);
+  #countBytes(spec: ClusterSpec, method: Method): Promise<Measurement | null> {
+    const job = { ...onDecidingBed(method), trial: { isCountOnly: true } } as const;
+    return this.#runner.measure(spec, job, "counting the load's bytes", "-trial");
   }
 
   /**
@@ -244,17 +239,7 @@ export class Sweeper {
     const link = deciding(point).bandwidth?.link ?? null;
     if (link === null || method.impairment === null) return;
     const impairment = { ...method.impairment, rateKBps: 0 };
-    const unlimited = {
-      ...onDecidingBed(method),
-      impairment,
-      trial: { isCountOnly: true },
-    } as const;
-    const result = await this.#runner.measure(
-      spec,
-      unlimited,
-      "counting the load's bytes",
-      "-trial",
-    );
+    const result = await this.#countBytes(spec, { ...method, impairment });
     point.violations.push(...(result?.violations ?? []));
     const needed = result?.bandwidth?.needed ?? 0;
     // The link was seen to be full, which a second, shorter count does not overturn.

@@ -8,6 +8,7 @@ import { serviceOf } from "../../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../../harness/record/beds.ts";
 import type { RealRig } from "../../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../../node/core/dr/site.ts";
+import { groupBy } from "../../../../reports/model/lists.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
@@ -143,8 +144,7 @@ export function healthAlerts(
   cure: string | null,
 ): readonly ClusterAlert[] {
   const problems = vms.flatMap(findingsOf);
-  return distinct(problems.map(({ code = "" }) => code)).map((code) => {
-    const findings = problems.filter((finding) => finding.code === code);
+  return [...groupBy(problems, ({ code = "" }) => code)].map(([code, findings]) => {
     const steps = findings.flatMap((finding) => {
       const vmFlag = vms.length > 1 ? ` --vm ${finding.vm.vm}` : "";
       return stepFor(finding, vmFlag) ?? [];
@@ -163,8 +163,7 @@ function findingsOf(vm: VmStatus): readonly Finding[] {
 }
 
 function detailsOf(findings: readonly Finding[], vmCount: number): readonly string[] {
-  return distinct(findings.map(({ host }) => host)).map((host) => {
-    const ofHost = findings.filter((finding) => finding.host === host);
+  return [...groupBy(findings, ({ host }) => host)].map(([host, ofHost]) => {
     const vms = distinct(ofHost.map(({ vm }) => vm.vm));
     const where = vms.length < vmCount ? ` (${vms.join(", ")})` : "";
     return `host ${host}${where}: ${distinct(ofHost.map(({ detail }) => detail)).join("; ")}`;

@@ -9,7 +9,12 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import * as v from "valibot";
 import { encodeError, HarnessError, messageOf } from "../../../../harness/support/errors.ts";
-import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
+import {
+  type ControlAnswer,
+  type ControlRequest,
+  SECRET_HEADER,
+  unknownRequest,
+} from "./control.ts";
 
 /** A request is a few hundred bytes. */
 const BODY_MAX = 16_384;
@@ -99,12 +104,8 @@ async function answerTo(
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlAnswer> {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), request), text);
-  if (!parsed.success) {
-    const [{ message }] = parsed.issues;
-    const hint = "The command and the cluster may be of different versions.";
-    return { ok: false, code: "BAD_SCENARIO", message: `no such request: ${message}`, hint };
-  }
   try {
+    if (!parsed.success) throw unknownRequest(parsed.issues[0].message);
     return { ok: true, value: (await handle(parsed.output)) ?? null };
   } catch (error: unknown) {
     return { ok: false, ...encodeError(error) };

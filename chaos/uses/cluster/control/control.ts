@@ -6,9 +6,10 @@
 import type { DrStatus } from "../../../../harness/record/dr.ts";
 import type { Incident } from "../../../../harness/record/incidents.ts";
 import type { Micros } from "../../../../harness/record/types.ts";
+import type { ClientAddress } from "../../../../harness/rig/client.ts";
 import type { HostView } from "../../../../harness/rig/rig.ts";
 import type { Capacity, Unreachable } from "../../../../harness/rig/system.ts";
-import type { SentError } from "../../../../harness/support/errors.ts";
+import { HarnessError, type SentError } from "../../../../harness/support/errors.ts";
 import type { FaultView } from "../../../run/steps/by-hand.ts";
 
 /** A request's name and its arguments. `chaos/uses/cluster/requests.ts` defines them. */
@@ -128,11 +129,7 @@ export interface ClusterStatus {
   /** Processes that run, but have not replied for a second. */
   readonly unreachable?: readonly Unreachable[];
   readonly others: readonly { readonly name: string; readonly alive: boolean }[];
-  readonly clients: readonly {
-    readonly site: string;
-    readonly address: string;
-    readonly port: number;
-  }[];
+  readonly clients: readonly ClientAddress[];
   readonly faults: readonly FaultView[];
   readonly alerts?: readonly ClusterAlert[];
   /** The last ones, oldest first. */
@@ -143,6 +140,11 @@ export interface ClusterStatus {
 export type ControlAnswer =
   | { readonly ok: true; readonly value: unknown }
   | ({ readonly ok: false } & SentError);
+
+export function unknownRequest(why: string): HarnessError {
+  const hint = "The command and the cluster may be of different versions.";
+  return new HarnessError("BAD_SCENARIO", `no such request: ${why}`, { hint });
+}
 
 /** Header that carries the cluster's secret. */
 export const SECRET_HEADER = "x-faultline-secret";

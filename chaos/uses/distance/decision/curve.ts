@@ -134,14 +134,10 @@ function mainCostOf(
   const worst = merge(latencies.map((objective) => judge(point, objective, basis)));
   const { metric, bound = null } = latencies.find(({ text }) => text === worst?.objective) ?? {};
   if (metric !== undefined && "percentile" in metric) return costOf(metric, bound, point, basis);
+  const kind = request === undefined ? "write" : "request";
   return (
     closedLoopCostOf(point, objectives, basis) ??
-    costOf(
-      { kind: request === undefined ? "write" : "request", percentile: 50 },
-      null,
-      point,
-      basis,
-    )
+    costOf({ kind, percentile: 50 }, null, point, basis)
   );
 }
 
@@ -187,19 +183,14 @@ function answersOf(
   const latencies = objectives.filter(({ metric }) => "percentile" in metric);
   const resyncs = objectives.filter(({ metric }) => metric.kind === "resync");
   const stretches = (sweep.stretchMeasurements ?? []).filter(({ level }) => level === asked.level);
-  const latency = merge([
-    ...[asked, ...stretches].flatMap((point) =>
-      latencies.map((objective) => judge(point, objective, basis)),
-    ),
-    ...(link === undefined ? [] : judgeWaits(link, asked, latencies, basis)),
-  ]);
-  const throughput = merge(
+  const rates = objectives.filter(({ metric }) => metric.kind === "throughput");
+  const judgeAll = (own: readonly Objective[]): readonly Judgement[] =>
     [asked, ...stretches].flatMap((point) =>
-      objectives
-        .filter(({ metric }) => metric.kind === "throughput")
-        .map((objective) => judge(point, objective, basis)),
-    ),
-  );
+      own.map((objective) => judge(point, objective, basis)),
+    );
+  const waits = link === undefined ? [] : judgeWaits(link, asked, latencies, basis);
+  const latency = merge([...judgeAll(latencies), ...waits]);
+  const throughput = merge(judgeAll(rates));
   const bandwidth = merge(judgeBandwidth(asked, basis));
   const resync = merge([
     ...judgeRoom(asked, basis).filter(({ answer }) => answer !== "yes"),

@@ -139,10 +139,14 @@ export function isQueueing(kind: Timed, point: Measurement): boolean {
   );
 }
 
+function withSamplingError({ value, low, high, isBounded }: Estimate): Figure {
+  return between({ ...exact(value), isBounded }, "close", low, high);
+}
+
 /** The waits for lost packets are what lifts the mean above the quicker requests. */
 function meanWithLossError(ms: readonly number[], { modelledLoss = 0 }: Measurement): Figure {
-  const { value, low, high, isBounded } = estimateMean(ms);
-  const sampled = between({ ...exact(value), isBounded }, "close", low, high);
+  const sampled = withSamplingError(estimateMean(ms));
+  const { value } = sampled;
   if (modelledLoss === 0) return sampled;
   const quickMs = Math.min(value, estimatePercentile(ms, 0.25).value);
   const waitMs = value - quickMs;
@@ -162,13 +166,7 @@ function withLossError(
   { modelledLoss = 0, setRttMs }: Measurement,
 ): Figure {
   const middle = at(share);
-  if (modelledLoss === 0)
-    return between(
-      { ...exact(middle.value), isBounded: middle.isBounded },
-      "close",
-      middle.low,
-      middle.high,
-    );
+  if (modelledLoss === 0) return withSamplingError(middle);
   const withOdds = (own: number, factor: number): number => own / (own + (1 - own) * factor);
   const best = at(withOdds(share, LOSS_WAIT_FACTOR));
   const often = at(withOdds(share, 1 / LOSS_WAIT_FACTOR));

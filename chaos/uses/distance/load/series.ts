@@ -1,4 +1,5 @@
 /** Summarises the bytes that a load writes over time. A series counts as repeating. */
+import { sumSimple } from "simple-statistics";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { type Recording, type Series, spanOf } from "../../../../reports/limits/load.ts";
 
@@ -128,12 +129,7 @@ export function randomSeries(
     for (let at = -Math.log(uniform()); at < mean; at += Math.log(1 / uniform())) count += 1;
     return count;
   });
-  const each =
-    (bytesPerSecond * counts.length) /
-    Math.max(
-      1,
-      counts.reduce((sum, count) => sum + count, 0),
-    );
+  const each = (bytesPerSecond * counts.length) / Math.max(1, sumSimple(counts));
   return {
     bytesPerSecond: counts.map((count) => count * each),
     lengthsMs: counts.map(() => STEP_MS),

@@ -17,7 +17,7 @@ import { singlesOf } from "./latency.ts";
 import { strideOf, thinned } from "./looks.ts";
 import { closedLoopOptions, sampledClientsOf } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
-import type { RequestSource } from "./workload-requests.ts";
+import type { RequestSource, Source } from "./workload-requests.ts";
 
 const REFERENCE = { fewest: 100, openLoopSeconds: 1, shareOfTime: 1 / 3 } as const;
 
@@ -157,8 +157,6 @@ export async function inOnePlace<Result>(
     await real.move(spec);
   }
 }
-
-export type Source = Pick<RequestSource, "seat" | "next">;
 
 export function sourceOf(
   experiment: Experiment,

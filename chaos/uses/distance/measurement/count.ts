@@ -13,18 +13,10 @@ import {
 } from "../../../../reports/limits/sweep.ts";
 import { samplesToBound } from "../decision/confidence.ts";
 import { isCountSettled } from "../decision/round-trips.ts";
-import {
-  isBaseReplaced,
-  isPlain,
-  kindsOf,
-  type Source,
-  sourceOf,
-  time,
-  withAddedRtt,
-} from "./calibration.ts";
+import { isBaseReplaced, isPlain, kindsOf, sourceOf, time, withAddedRtt } from "./calibration.ts";
 import type { Experiment } from "./experiment.ts";
 import { unlessStalled } from "./stalls.ts";
-import type { RequestSource } from "./workload-requests.ts";
+import type { RequestSource, Source } from "./workload-requests.ts";
 
 /** The round trip that a count adds first. It outlasts a local flush, which could hide a trip. */
 const NEAR_MS = 10;

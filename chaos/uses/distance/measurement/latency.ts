@@ -15,12 +15,12 @@ import { isQueueing, latenciesOf } from "../decision/samples.ts";
 import { unitOf } from "../load/load.ts";
 import type { RequestShape } from "../load/request-shape.ts";
 import { watchBandwidth } from "./bandwidth.ts";
-import { Backlogged, Incomplete, type Request } from "./clients.ts";
+import { Backlogged, Incomplete } from "./clients.ts";
 import type { Experiment } from "./experiment.ts";
 import { nextLook, strideOf, thinned } from "./looks.ts";
 import { closedLoopOptions, closedLoopRate, sampledClientsOf } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
-import { type RequestSource, workloadSource } from "./workload-requests.ts";
+import { type RequestSource, type Source, workloadSource } from "./workload-requests.ts";
 
 const TRIAL_REQUESTS = 4;
 const WARM_UP_REQUESTS = 50;
@@ -81,14 +81,11 @@ export function requestsOf(
 }
 
 /** Single writes to a few keys, as the load of a sweep without requests. */
-export function writesOf(experiment: Experiment): Pick<RequestSource, "seat" | "next"> {
+export function writesOf(experiment: Experiment): Source {
   return singlesOf(experiment, "write");
 }
 
-export function singlesOf(
-  { load }: Experiment,
-  kind: "write" | "read",
-): Pick<RequestSource, "seat" | "next"> {
+export function singlesOf({ load }: Experiment, kind: "write" | "read"): Source {
   const request = kind === "write" ? load.overwrite : load.read;
   let index = 0;
   const next = () => ({ choices: [request.choose(index++)] });
@@ -98,12 +95,10 @@ export function singlesOf(
 export async function measureOperations(experiment: Experiment, point: Measurement): Promise<void> {
   const { load, request, workload } = experiment;
   const rate = (request ?? workload) === undefined ? experiment.rate : undefined;
-  const single = (kind: Request, choose = kind.choose) => {
-    let index = 0;
-    return { seat: load.seatOf(kind, "a"), next: () => ({ choices: [choose(index++)] }), rate };
-  };
-  const write = (index: number) =>
-    (index < load.newKeysMax ? load.write : load.overwrite).choose(index);
+  let index = 0;
+  const next = () => ({
+    choices: [(index < load.newKeysMax ? load.write : load.overwrite).choose(index++)],
+  });
   // Commits that share a flush are stored as one record, so their keys cannot be read back.
   const isShared =
     experiment.isDatabase && (rate !== undefined || sampledClientsOf(experiment, "write") > 1);
@@ -113,13 +108,9 @@ export async function measureOperations(experiment: Experiment, point: Measureme
       inFlight: 1,
       count: Math.min(CHECKED_WRITES, load.newKeysMax),
     });
-  await sample(
-    experiment,
-    point,
-    "write",
-    isShared ? single(load.overwrite) : single(load.write, write),
-  );
-  await sample(experiment, point, "read", single(load.read));
+  const writes = isShared ? writesOf(experiment) : { seat: load.seatOf(load.write, "a"), next };
+  await sample(experiment, point, "write", { ...writes, rate });
+  await sample(experiment, point, "read", { ...singlesOf(experiment, "read"), rate });
 }
 
 export async function measureRequests(
@@ -142,7 +133,7 @@ async function sample(
   experiment: Experiment,
   point: Measurement,
   kind: Timed,
-  source: Pick<RequestSource, "seat" | "next"> & { readonly rate: number | undefined },
+  source: Source & { readonly rate: number | undefined },
 ): Promise<void> {
   const { bed, session, request, pause, samplingEndsAt } = experiment;
   const { watch = (work) => work() } = experiment;
@@ -246,7 +237,7 @@ async function countBandwidth(
  */
 async function requireCapacity(
   experiment: Experiment,
-  source: Pick<RequestSource, "seat" | "next">,
+  source: Source,
   { ms, ownMs }: ReturnType<typeof latenciesOf>,
 ): Promise<void> {
   const { rate = 0 } = experiment;
@@ -271,7 +262,7 @@ async function requireCapacity(
  */
 async function remeasured(
   experiment: Experiment,
-  source: Pick<RequestSource, "seat" | "next">,
+  source: Source,
   backlogged: Backlogged,
   hasFailures: boolean,
 ): Promise<Backlogged> {

@@ -22,6 +22,7 @@ import type { Experiment } from "./experiment.ts";
 import { prepareRequests, writesOf } from "./latency.ts";
 import { closedLoopOptions } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
+import type { Source } from "./workload-requests.ts";
 
 /** How much to copy: what the link's spare bandwidth carries in `seconds`, within these bounds. */
 const COPY = {
@@ -44,8 +45,6 @@ const HEAD_START_US = 50_000;
 
 /** TCP's window has shown its mean after this many lost packets. */
 const LOSSES_TO_SETTLE = 100;
-
-type Source = ReturnType<typeof writesOf>;
 
 /** The cluster for this measurement: Level 2 (mirrored disk), with room for the data to copy. */
 export function resyncSpecOf(spec: ClusterSpec, bed: string, scale = 1): ClusterSpec {

@@ -33,6 +33,8 @@ export interface RequestSource {
   throwIfMisused?(): void;
 }
 
+export type Source = Pick<RequestSource, "seat" | "next">;
+
 /** Workloads give their clients different roles, so these take turns. */
 const CLIENTS = 8;
 const KEYS_MAX = 2_000;

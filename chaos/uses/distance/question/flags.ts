@@ -14,11 +14,10 @@ export const AXES = ["distance", "rtt"] as const;
 export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
 
-type Units = Readonly<Record<string, number>>;
 /** Reads a number with its unit. Null for an unknown unit. */
 type Reader = (text: string) => number | null;
 
-const MS: Reader = readDuration;
+const PERCENT: Reader = (text) => readNumber(text, "%");
 const TIME_WITH_UNIT: Reader = (text) => (text === "0" ? 0 : readDurationWithUnit(text));
 /** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
 const BYTES: Reader = (text) => {
@@ -49,23 +48,23 @@ interface Quantity {
   readonly max: number;
   /** The unit of `min` and `max`. */
   readonly unit?: string;
-  /** The accepted units with their factors, or a parser. If absent, the value is a whole number. */
-  readonly units?: Units | Reader;
+  /** If absent, the value is a whole number. */
+  readonly units?: Reader;
 }
 
 const QUANTITIES = {
   distance: { example: "0..600mi", max: 32_000, unit: "mi", units: parseMiles },
-  rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
+  rtt: { example: "0..20ms", max: 500, unit: "ms", units: readDuration },
   points: { example: "7", min: 2, max: POINTS_MAX },
-  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
+  routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: readNumber },
   level: { example: "2,3", min: 2, max: 3 },
   samples: { example: "2000", min: 20, max: 200_000 },
   rate: { example: "200", min: 1, max: RATE_MAX, unit: "/s", units: readPerSecond },
   loadInterval: { example: "5s", min: 1, max: 86_400_000, unit: "ms", units: TIME_WITH_UNIT },
-  bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
+  bootMs: { example: "30s", max: 600_000, unit: "ms", units: readDuration },
   baseLatency: { example: "4ms", max: 1e9, unit: "ms", units: TIME_WITH_UNIT },
-  jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
-  loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
+  jitter: { example: "1ms", max: 1_000, unit: "ms", units: readDuration },
+  loss: { example: "0.1%", max: 50, unit: "%", units: PERCENT },
   bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: readBandwidth },
   valueBytes: { example: "8KiB", ...WRITE_BYTES, unit: " bytes", units: VALUE_BYTES },
   dataSize: { example: "2TB", min: 1, max: 1e18, unit: " bytes", units: BYTES },
@@ -95,7 +94,7 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
 
 /** The distances or round trips as typed, under whichever flag. */
 export function rangeOf(flags: SweepFlags): string | undefined {
-  return AXES.map((name) => flags[name]).find((text) => text !== undefined);
+  return flags.distance ?? flags.rtt;
 }
 
 /** The round trips to measure, in milliseconds and ascending, from a list or range of distances. */
@@ -176,7 +175,7 @@ export function read(name: Flag, text: string, flag = name): number {
   const { min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
   const refuse = (why: string): UsageError =>
     badFlag(`${flagOf(flag)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(flag)} ${example}`);
-  const value = typeof units === "function" ? units(text.trim()) : readIn(units ?? { "": 1 }, text);
+  const value = (units ?? readNumber)(text.trim());
   if (value === null) {
     if (SEPARATED.test(text)) throw refuse(SEPARATOR_RULE);
     if (/^\s*\d*\.?\d+\s*$/.test(text)) throw refuse("needs a unit");
@@ -198,11 +197,9 @@ export function readByteRate(text: string): number | null {
   return kilobytes > 0 && kilobytes < Infinity ? 1_000 * kilobytes : null;
 }
 
-function readIn(units: Units, text: string): number | null {
-  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text.trim()) ?? [];
-  const factors = new Map(Object.entries(units));
-  const factor = factors.get(typed) ?? factors.get(typed.toLowerCase());
-  return factor === undefined ? null : Number(amount) * factor;
+function readNumber(text: string, optionalUnit = ""): number | null {
+  const [, amount, typed = ""] = /^(\d*\.?\d+)\s*([a-z%/]*)$/i.exec(text) ?? [];
+  return typed === "" || typed === optionalUnit ? Number(amount) : null;
 }
 
 export function flagOf(name: string): string {
