@@ -1,5 +1,5 @@
 /** `run` with a protected service and a request file. suites/long/protected has the other cases. */
-import { writeFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
@@ -21,6 +21,18 @@ async function careless(request) {
 }
 createServer(`;
 
+/** The first runs in the guest, before and after the failover, and the second outside it. */
+const COMMANDS = `
+### read-row
+EXEC db
+psql -U postgres -Atc "SELECT name FROM entries WHERE name = 'guest-{{id}}'"
+
+### read-settings
+# @expect body == "db"
+EXEC app
+echo "$PGHOST"
+`;
+
 await t.test("the figures are the application's, at its site", options, async (t) => {
   const cwd = copyOfGuestbook(t);
   edit(cwd, "app.mjs", "await handle(request)", "await careless(request)");
@@ -28,6 +40,7 @@ await t.test("the figures are the application's, at its site", options, async (t
   edit(cwd, "requests.http", "http://app:8080", "http://localhost:8080");
   edit(cwd, "requests.http", '{"name": "guest-{{id}}"}', "<@ ./entry.json");
   writeFileSync(join(cwd, "entry.json"), '{"name": "guest-{{id}}", "by": "{{$dotenv GUEST}}"}');
+  appendFileSync(join(cwd, "requests.http"), COMMANDS);
   writeFileSync(join(cwd, ".env"), "GUEST=incognito\n");
   const line = "run level2/kill-active --guest ./compose.yml#db --workload ./requests.http";
   const { status, out, err } = await inProject(cwd, `${line} --site b=app --rate 10`);
