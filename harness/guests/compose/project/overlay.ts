@@ -195,6 +195,23 @@ function placeholderOf(member: Member, guest: ComposeGuest): object {
     networks: replacing(["clients"]),
     volumes: replacing([`${RUNTIME_VOLUME}:${RUNTIME}:ro`, ...literal([...mounts, ...covers])]),
     healthcheck: replacing({ test: ["CMD", BUSYBOX, "true"], interval: "2s" }),
-    depends_on: Object.fromEntries(awaited.map((name) => [name, HEALTHY])),
+    depends_on: {
+      ...withoutHealthWaits(member, guest),
+      ...Object.fromEntries(awaited.map((name) => [name, HEALTHY])),
+    },
   };
+}
+
+/**
+ * The guest keeps the members' order. Between their placeholders, each wait for health would only
+ * add the interval of a check.
+ */
+function withoutHealthWaits({ settings }: Member, { members }: ComposeGuest): object {
+  const waits = Object.entries(settings.depends_on).filter(
+    ([name, { condition }]) =>
+      condition === HEALTHY.condition && members.some((member) => member.name === name),
+  );
+  return Object.fromEntries(
+    waits.map(([name, wait]) => [name, { ...wait, condition: "service_started" }]),
+  );
 }

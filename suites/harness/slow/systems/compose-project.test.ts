@@ -345,3 +345,17 @@ services: { ${DB}, app: { ${APP}, depends_on: [db], ${app} } }`,
   t.notMatch(workflow, "--without");
   t.match(out, "a run and the workflow will refuse this stack");
 });
+
+await t.test("placeholders do not wait for each other's health checks", options, async (t) => {
+  const files = {
+    "compose.yml": `services:
+  ${DB}
+  app: { ${APP}, depends_on: { db: { condition: service_healthy } } }`,
+  };
+  const conditionWith = async (guest: string) => {
+    const { services } = await init(project(files), `--guest ${guest}`);
+    return services["app"]?.depends_on["db"]?.condition;
+  };
+  t.equal(await conditionWith("./compose.yml"), "service_started");
+  t.equal(await conditionWith("./compose.yml#db"), "service_healthy", "a real service still does");
+});
