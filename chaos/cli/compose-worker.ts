@@ -49,7 +49,7 @@ const service = await loadGuest(process.argv[2], "/");
 const recordedDisks = service === undefined ? ["a", "b", "q1", "q2"] : [];
 const interruption = new AbortController();
 const { signal } = interruption;
-const onProgress = (line: string): void => void caller.progress(line);
+const onProgress: CallerCalls["progress"] = (...told) => void caller.progress(...told);
 const faults: Injected[] = [];
 let cluster: ClusterDriver | null = null;
 let running: Rig | null = null;

@@ -112,7 +112,7 @@ export interface ServiceCalls {
 }
 
 export interface CallerCalls<PointResult = unknown> extends ServiceCalls {
-  progress(line: string): void;
+  progress(line: string, isLongWait?: boolean): void;
   /** A secret that the worker has learned. The caller saves the logs of the application. */
   addSecret(pattern: SecretPattern): void;
   /** Starts the application, if there are requests, once the protected service serves. */

@@ -349,7 +349,7 @@ services: { ${DB}, app: { ${APP}, depends_on: [db], ${app} } }`,
 await t.test("placeholders do not wait for each other's health checks", options, async (t) => {
   const files = {
     "compose.yml": `services:
-  ${DB}
+  db: { image: postgres:18, healthcheck: { test: pg_isready } }
   app: { ${APP}, depends_on: { db: { condition: service_healthy } } }`,
   };
   const conditionWith = async (guest: string) => {
