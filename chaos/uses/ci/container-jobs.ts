@@ -3,13 +3,13 @@
  * engine's. A result that the neighbours may explain is repeated alone, and the repeat counts.
  */
 import { readEngineResources } from "../../../harness/docker/engine.ts";
+import { conflictOfCopies } from "../../../harness/docker/file/side-by-side.ts";
 import { applicationOf } from "../../../harness/guests/compose/project/application.ts";
 import { chooseMembers, levelOf } from "../../../harness/guests/compose/read/members.ts";
 import { guestOf, isCheckpointed } from "../../../harness/guests/registry.ts";
 import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
 import { availableResources, type Resources } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { copiesOf } from "../../../harness/systems/stack/copies.ts";
 import { startsApplication } from "../../plan/application.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
@@ -84,7 +84,7 @@ function conflictIn({ topology, workload }: Plan): string | null {
   const nodes = startsApplication(workload.name, topology)
     ? applicationOf(guest).nodes
     : guest.members.map(({ node }) => node);
-  return copiesOf({ nodes }).conflict;
+  return conflictOfCopies({ nodes });
 }
 
 /**

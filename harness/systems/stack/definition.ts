@@ -5,11 +5,11 @@
  */
 
 import { parse } from "node:path";
+import { conflictOfCopies } from "../../docker/file/side-by-side.ts";
 import type { Stack } from "../../docker/file/stack.ts";
 import type { ServerSystem, ServiceFacts, SystemDefinition, Timing } from "../../rig/definition.ts";
 import { countedOf, entrancesOf, startersOf } from "../../servers/external/entrances/starters.ts";
 import { PROBE_PERIOD_MS } from "../../servers/protocols/contract.ts";
-import { copiesOf } from "./copies.ts";
 import { findingsOf } from "./findings.ts";
 import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";
 import { topologyOf, validate, validateRun } from "./setup/topology.ts";
@@ -69,7 +69,7 @@ export function defineStack(
       expandFlags: withStackFlags,
       files,
       services: servicesOf(stack),
-      copies: copiesOf(stack),
+      copies: { conflict: conflictOfCopies(stack) },
       starters: () => startersOf(stack.nodes),
       counted: countedOf(stack.nodes),
       entrances: (env) => entrancesOf(stack.nodes, env),

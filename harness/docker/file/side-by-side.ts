@@ -4,14 +4,14 @@
  * addresses and whatever lies outside the file are shared.
  */
 
-import type { Stack } from "../../docker/file/stack.ts";
-import type { StackCopies } from "../../rig/definition.ts";
+import type { Stack } from "./stack.ts";
 
-export function copiesOf({ nodes }: Pick<Stack, "nodes">): StackCopies {
+/** Null if they can. */
+export function conflictOfCopies({ nodes }: Pick<Stack, "nodes">): string | null {
   const conflicts = nodes.flatMap(({ name, config, mayGoOutside }) => {
     if (Object.values(config.networks).some((network) => network?.ipv4_address !== undefined))
       return `${name} has a fixed ipv4_address`;
     return mayGoOutside ? `${name} may use a server outside the file` : [];
   });
-  return { conflict: conflicts[0] ?? null };
+  return conflicts[0] ?? null;
 }
