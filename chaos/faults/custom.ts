@@ -13,7 +13,7 @@ import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { problemsOf } from "../../harness/support/user-module.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { impairedByCustom } from "./custom-step.ts";
-import { type ActiveFault, type FaultContext, type Proof, shareOf, span } from "./fault.ts";
+import { type ActiveFault, type FaultContext, orHeal, type Proof, shareOf, span } from "./fault.ts";
 import { type AnyFault, FAULTS, type FaultSpec, faultOf, inject } from "./registry.ts";
 import { targetSchema } from "./target.ts";
 
@@ -94,17 +94,13 @@ async function injectCustom(
     now: () => rig.now(),
   };
   const at = rig.now();
-  let injection: CustomInjection;
-  try {
-    injection = await call(custom.name, "inject", async () => {
+  const injection = await orHeal(healParts, () =>
+    call(custom.name, "inject", async () => {
       const result = await custom.inject(scope);
       parse(injectionSchema, result, "its result");
       return result;
-    });
-  } catch (error: unknown) {
-    await healParts();
-    throw error;
-  }
+    }),
+  );
   let isHealed = false;
   return {
     target,

@@ -14,6 +14,7 @@ import {
   defineFault,
   type FaultContext,
   optionalSpan,
+  orHeal,
   type Proof,
   type SpecOf,
   shareOf,
@@ -70,13 +71,8 @@ export const damageDisk = defineFault({
     if (spec.file !== undefined) refuse("`file` is for servers", "Use `part` for a pair.");
     const host = resolveHost(spec.on, rig);
     const outage = await cutPower.inject({ ...spec, on: "all" }, rig, context);
-    let damage: Proof;
-    try {
-      damage = await damageUnlessLast(host, spec, rig);
-    } catch (error: unknown) {
-      await outage.heal();
-      throw error;
-    }
+    const heal = (): Promise<void> => outage.heal();
+    const damage = await orHeal(heal, () => damageUnlessLast(host, spec, rig));
     return {
       ...outage,
       target: `${host} (${spec.how} in its ${spec.part})`,
@@ -112,15 +108,12 @@ async function damageFiles(
   const { at } = await killProcesses(targets, rig);
   const heal = keepDown(targets, rig);
   const done: (string | null)[] = [];
-  try {
+  await orHeal(heal, async () => {
     for (const host of targets) {
       const share = place === undefined ? shareOf(context) : place / PLACES;
       done.push(await dataFiles.damage(host, { how, file, share }));
     }
-  } catch (error: unknown) {
-    await heal();
-    throw error;
-  }
+  });
   const none = `no file ${file === undefined ? "" : `that matches ${file} `}holds data`;
   const why = targets.map((host, index) => `${host}: ${done[index] ?? none}`).join(", ");
   const proof = { hasBitten: !done.includes(null), why };

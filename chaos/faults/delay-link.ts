@@ -7,7 +7,7 @@ import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, percentage, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { ALL_LINKS, OUTAGE_MS } from "./column.ts";
-import { defineFault } from "./fault.ts";
+import { defineFault, type SpecOf } from "./fault.ts";
 import { delayLinks } from "./link-delays.ts";
 import { itsLinks, LINK_FLAGS, linkTargetEntries, resolveLinks } from "./link-target.ts";
 
@@ -15,13 +15,19 @@ const milliseconds = duration({ max: 10_000, fractions: true });
 /** Every set of timeouts allows for this much added delay. */
 const HARMLESS_DELAY_MS = 20;
 
-interface Amounts {
-  readonly latencyMs: number;
-  readonly jitterMs: number;
-  readonly rateKBps: number;
-  readonly lossPercent?: number | undefined;
-  readonly control?: boolean | undefined;
-}
+const fields = {
+  ...linkTargetEntries,
+  /** One-way delay added to each frame. */
+  latencyMs: v.optional(milliseconds, 0),
+  /** Uniform random variation (±) of each frame's delay. Must not exceed the latency. */
+  jitterMs: v.optional(milliseconds, 0),
+  /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
+  rateKBps: v.optional(wholeNumber(), 0),
+  /** Share of the packets that are lost, and so retransmitted. */
+  lossPercent: v.optional(percentage),
+  /** The step adds nothing, and only marks the period that an experiment's control measures. */
+  control: v.optional(v.boolean()),
+};
 
 /** Slows links without losing or reordering bytes. */
 export const delayLink = defineFault({
@@ -34,19 +40,7 @@ export const delayLink = defineFault({
   },
   proves:
     "on every link a probe took at least the added latency, or timed out behind a long delay. Probes do not detect a bandwidth limit or loss",
-  fields: {
-    ...linkTargetEntries,
-    /** One-way delay added to each frame. */
-    latencyMs: v.optional(milliseconds, 0),
-    /** Uniform random variation (±) of each frame's delay. Must not exceed the latency. */
-    jitterMs: v.optional(milliseconds, 0),
-    /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
-    rateKBps: v.optional(wholeNumber(), 0),
-    /** Share of the packets that are lost, and so retransmitted. */
-    lossPercent: v.optional(percentage),
-    /** The step adds nothing, and only marks the period that an experiment's control measures. */
-    control: v.optional(v.boolean()),
-  },
+  fields,
   flags: {
     ...LINK_FLAGS,
     latencyMs: { flag: "--latency <time>", help: "added each way (1.5ms)", parse: "delay" },
@@ -62,7 +56,7 @@ export const delayLink = defineFault({
       parse: "percent",
     },
   },
-  conflict: (spec) => conflictOf(spec),
+  conflict: conflictOf,
   words: { phrase: "is delayed", noun: "delay" },
   columns: [
     {
@@ -114,7 +108,7 @@ function conflictOf({
   rateKBps,
   lossPercent = 0,
   control,
-}: Amounts): string | null {
+}: SpecOf<typeof fields>): string | null {
   if (jitterMs > latencyMs) return "`jitterMs` must not be above `latencyMs`";
   const hasEffect = latencyMs + rateKBps + lossPercent > 0;
   if (control === true) return hasEffect ? "a `control` takes no latency, limit or loss" : null;

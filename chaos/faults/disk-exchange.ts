@@ -7,7 +7,7 @@ import * as v from "valibot";
 import type { RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
-import { type ActiveFault, defineFault, span } from "./fault.ts";
+import { type ActiveFault, defineFault, orHeal, span } from "./fault.ts";
 import { keepDown, killProcesses } from "./process-end.ts";
 import {
   A_HOST,
@@ -52,13 +52,7 @@ async function exchangeDisk(
 ): Promise<ActiveFault> {
   const killed = await killProcesses([target], rig);
   const heal = keepDown([target], rig);
-  let different: number;
-  try {
-    different = await rig.replaceDisk(target, by);
-  } catch (error: unknown) {
-    await heal();
-    throw error;
-  }
+  const different = await orHeal(heal, () => rig.replaceDisk(target, by));
   rig.report("disk-replaced", { host: target, savedAtUs: by?.at ?? 0 });
   return {
     target,
@@ -133,10 +127,7 @@ export const restoreQuorum = defineFault({
     const backup = savedOf(target, images, "backup of the store");
     const { at } = await killProcesses([target], rig);
     const heal = keepDown([target], rig);
-    const hasBitten = await rig.hardware.restoreStore(backup).catch(async (error: unknown) => {
-      await heal();
-      throw error;
-    });
+    const hasBitten = await orHeal(heal, () => rig.hardware.restoreStore(backup));
     const why = hasBitten
       ? `the store of ${target} lost the changes of ${Math.round((at - backup.at) / 1_000)} ms`
       : `the store of ${target} has not changed since the backup; cause a failover first`;

@@ -191,3 +191,16 @@ export interface FaultContext {
 export function shareOf({ random }: FaultContext): number {
   return (random?.below(2 ** 32) ?? 0) / 2 ** 32;
 }
+
+/** Runs a part of an injection. If it fails, nothing stays broken: nobody else could heal it. */
+export async function orHeal<Value>(
+  heal: () => Promise<void>,
+  act: () => Promise<Value>,
+): Promise<Value> {
+  try {
+    return await act();
+  } catch (error: unknown) {
+    await heal();
+    throw error;
+  }
+}

@@ -7,7 +7,7 @@ import { counted } from "../../harness/check/shared/wording.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { CutKind, Direction, Rig } from "../../harness/rig/rig.ts";
-import type { ActiveFault, Proof } from "./fault.ts";
+import { type ActiveFault, orHeal, type Proof } from "./fault.ts";
 import type { LinkTarget } from "./link-target.ts";
 import { addedUp, createOverlaps, isRandomRun, letGo } from "./overlaps.ts";
 
@@ -56,25 +56,18 @@ async function addCuts(
     }
   };
   for (const { id, cut } of own) cutsOf(id, rig).push(cut);
-  try {
-    return {
-      target: name,
-      at: await cutEach(ids, kind, rig),
-      heal,
-      isReplaced: () =>
-        own.some(
-          ({ id, cut }) => cutsOf(id, rig).includes(cut) && !isInForce(cut, cutsOf(id, rig)),
-        ),
-      resetProof() {
-        for (const { id, cut } of own)
-          if (before.has(id) && !isInForce(cut, cutsOf(id, rig))) before.set(id, rig.stopped(id));
-      },
-      proof: () => proofOf(before, rig),
-    };
-  } catch (error: unknown) {
-    await heal();
-    throw error;
-  }
+  return {
+    target: name,
+    at: await orHeal(heal, () => cutEach(ids, kind, rig)),
+    heal,
+    isReplaced: () =>
+      own.some(({ id, cut }) => cutsOf(id, rig).includes(cut) && !isInForce(cut, cutsOf(id, rig))),
+    resetProof() {
+      for (const { id, cut } of own)
+        if (before.has(id) && !isInForce(cut, cutsOf(id, rig))) before.set(id, rig.stopped(id));
+    },
+    proof: () => proofOf(before, rig),
+  };
 }
 
 /** @param cuts those of its link, oldest first */
@@ -124,4 +117,14 @@ function proofOf(before: ReadonlyMap<string, number>, rig: Rig): Proof {
     return { hasBitten: false, why: `${looked}, but nothing was stopped on ${names}` };
   }
   return { hasBitten: true, why: `${looked}, each stopped traffic` };
+}
+
+/** Marks the links of which an end is silent. */
+export function withIdleLinks(
+  links: LinkTarget["links"],
+  { topology }: Rig,
+  isSilent: (node: string) => boolean,
+): LinkTarget["links"] {
+  const idle = topology.links.filter((link) => isSilent(link.dialler) || isSilent(link.listener));
+  return links.map((link) => ({ ...link, mayBeIdle: idle.some(({ id }) => id === link.id) }));
 }

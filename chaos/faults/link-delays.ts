@@ -5,7 +5,7 @@
  */
 import { counted } from "../../harness/check/shared/wording.ts";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
-import type { ActiveFault, Proof } from "./fault.ts";
+import { type ActiveFault, orHeal, type Proof } from "./fault.ts";
 import type { LinkTarget } from "./link-target.ts";
 import { addedUp, createOverlaps, letGo } from "./overlaps.ts";
 
@@ -36,15 +36,12 @@ export async function delayLinks(
     }
   };
   const at = rig.now();
-  try {
+  await orHeal(heal, async () => {
     for (const { id, delay } of own) {
       delaysOf(id, rig).push(delay);
       await apply(id, delay.direction, rig);
     }
-  } catch (error: unknown) {
-    await heal();
-    throw error;
-  }
+  });
   const inForce = (): readonly (LinkDelay | null)[] =>
     own.flatMap(({ id, delay }) => waysOf(delay.direction).map((way) => sumOf(id, way, rig)));
   const isAdded = inForce().some((sum) => sum !== null && !includes(by, sum));

@@ -7,7 +7,7 @@ import * as v from "valibot";
 import type { Direction } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { defineFault, type SpecOf } from "./fault.ts";
-import { cutLinks } from "./link-cuts.ts";
+import { cutLinks, withIdleLinks } from "./link-cuts.ts";
 import { isolateHost } from "./link-faults.ts";
 import { CUT_FLAG, LINK_FLAGS, type LinkTarget, linkTargetEntries } from "./link-target.ts";
 import { type Places, targetSchema } from "./target.ts";
@@ -125,13 +125,7 @@ export const partition = defineFault({
   async inject(spec, rig) {
     const { name, links } = resolvePartition(spec, rig);
     const isSilent = (node: string): boolean => !rig.alive(node) || rig.isPaused(node);
-    const idle = rig.topology.links.filter(
-      (link) => isSilent(link.dialler) || isSilent(link.listener),
-    );
-    const marked = links.map((link) => ({
-      ...link,
-      mayBeIdle: idle.some(({ id }) => id === link.id),
-    }));
+    const marked = withIdleLinks(links, rig, isSilent);
     // With only idle links there would be nothing left to prove the cut.
     const isProvable = marked.some(({ mayBeIdle }) => !mayBeIdle);
     return cutLinks({ name, links: isProvable ? marked : links }, spec.cut, rig);

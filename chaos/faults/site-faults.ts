@@ -8,7 +8,7 @@ import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { defineFault } from "./fault.ts";
-import { cutLinks, isCut, silenceLinks } from "./link-cuts.ts";
+import { cutLinks, isCut, silenceLinks, withIdleLinks } from "./link-cuts.ts";
 import { isolateHost } from "./link-faults.ts";
 import { CUT_FLAG, type LinkTarget, resolveLinks } from "./link-target.ts";
 import { isKeptDown, keepDown, killProcesses, powerOff, returnOf } from "./process-end.ts";
@@ -93,13 +93,7 @@ export const cutSitePower = defineFault({
     const { name: host } = site;
     const isSilent = (process: string): boolean =>
       site.hosts.includes(process) || !rig.alive(process);
-    const idle = rig.topology.links.filter(
-      (link) => isSilent(link.dialler) || isSilent(link.listener),
-    );
-    const links = site.links.map((link) => ({
-      ...link,
-      mayBeIdle: idle.some(({ id }) => id === link.id),
-    }));
+    const links = withIdleLinks(site.links, rig, isSilent);
     // The host is only stopped until the heal, so a cut inside the site must not release its bytes.
     const holding = rig.topology.links
       .filter(({ dialler, listener }) =>
