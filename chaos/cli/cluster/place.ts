@@ -12,10 +12,7 @@ import { OUT_FOLDER } from "../shared/values.ts";
 /** docker-compose.yml sets it in the controller's container. */
 const IN_COMPOSE = "FAULTLINE_IN_COMPOSE";
 
-export interface PlaceOptions {
-  readonly out?: string | undefined;
-  readonly cluster?: string | undefined;
-}
+export type PlaceOptions = Pick<CommandPlace, "out" | "cluster">;
 
 export function placeOf({ out, cluster }: PlaceOptions, { env }: Pick<Shell, "env">): CommandPlace {
   return {

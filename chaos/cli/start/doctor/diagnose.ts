@@ -12,6 +12,7 @@ import { hasLoopbackRange, requirePosix } from "../../../../harness/bed/local/re
 import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
+import type { Env } from "../../../../harness/docker/file/deployment.ts";
 import { describeAccelerators } from "../../../../harness/guests/image/accelerator.ts";
 import { requireCheckpointTools } from "../../../../harness/guests/image/checkpoints.ts";
 import { QEMU } from "../../../../harness/guests/image/qemu.ts";
@@ -31,8 +32,6 @@ import { type Finding, findOptional, type OptionalFinding } from "./finding.ts";
 import { measureFlush, measureMachine, measureProxy, type Times } from "./measure.ts";
 import { diagnoseSites } from "./sites.ts";
 import { judgeUses, type Use } from "./uses.ts";
-
-type Env = Readonly<Record<string, string | undefined>>;
 
 const NODE_MIN = [20, 20] as const;
 const CORES_MIN = 2;

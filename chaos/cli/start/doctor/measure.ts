@@ -119,20 +119,10 @@ async function timeEach(count: number, act: (nth: number) => Promise<void>): Pro
   return timesOf(times);
 }
 
-function exchange(socket: Socket, message: Buffer): Promise<void> {
-  return new Promise((resolve, reject) => {
-    let left = message.length;
-    const take = (data: Buffer): void => {
-      left -= data.length;
-      if (left > 0) return;
-      socket.off("data", take);
-      socket.off("error", reject);
-      resolve();
-    };
-    socket.on("data", take);
-    socket.on("error", reject);
-    socket.write(message);
-  });
+async function exchange(socket: Socket, message: Buffer): Promise<void> {
+  const expected = socket.bytesRead + message.length;
+  socket.write(message);
+  while (socket.bytesRead < expected) await once(socket, "data");
 }
 
 function timesOf(times: readonly number[]): Times {
