@@ -38,6 +38,13 @@ export function requireAlive(bed: Pick<Bed, "alive">, name: string): void {
   throw new HarnessError("BAD_SCENARIO", `${name} is dead`, { hint: "Start it first." });
 }
 
+/** @throws HarnessError BAD_SCENARIO for a host whose disk is in use */
+export function requireDiskFree(host: string, isAlive: boolean): void {
+  if (!isAlive) return;
+  const message = `${host} is running: its disk cannot be replaced`;
+  throw new HarnessError("BAD_SCENARIO", message, { hint: "Kill it first." });
+}
+
 export function noHost(name: string, { hosts }: Pick<Topology, "hosts">): HarnessError {
   return new HarnessError("BAD_SCENARIO", `${name} is no host`, {
     hint: `Use ${hosts.join(", ")}, or a word like "active".`,

@@ -19,8 +19,7 @@ import { EXIT } from "../../../../node/wire/control.ts";
 import { blankDisk, eraseRange, flipBits, openFileDisk } from "../../../bed/local/file-disk.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { BrokenDisks, Disks, Hardware, SavedDisk } from "../../../rig/bed.ts";
-import { noHost } from "../../../rig/targets.ts";
-import { HarnessError } from "../../../support/errors.ts";
+import { noHost, requireDiskFree } from "../../../rig/targets.ts";
 import type { Asked } from "../../../vm/real/control-client.ts";
 import type { Nodes } from "../../../vm/real/nodes.ts";
 import { diskFileOf } from "../../../vm/real/run-files.ts";
@@ -73,11 +72,7 @@ export function realDisksOf(nodes: Nodes): Disks {
       const paths = (only === undefined ? vms : [only]).map(
         (vm) => [diskOf(nodes, host, vm), images?.get(vm) ?? null] as const,
       );
-      if (bed.alive(host)) {
-        throw new HarnessError("BAD_SCENARIO", `${host} is running: its disk cannot be replaced`, {
-          hint: "Kill it first.",
-        });
-      }
+      requireDiskFree(host, bed.alive(host));
       let changed = 0;
       for (const [path, image] of paths) changed += await replaceFile(path, image);
       return changed;

@@ -10,7 +10,7 @@ import type { RemoteDisks } from "../../../bed/local/real-bed.ts";
 import { diskOfSummary } from "../../../check/disk/disk-summary.ts";
 import type { DiskSource, Disks } from "../../../rig/bed.ts";
 import type { Rig } from "../../../rig/rig.ts";
-import { HarnessError } from "../../../support/errors.ts";
+import { requireDiskFree } from "../../../rig/targets.ts";
 import type { Nodes } from "../../../vm/real/nodes.ts";
 import { diskOf } from "./real-hardware.ts";
 
@@ -40,11 +40,7 @@ export function remoteDisksOf(
     async replaceDisk(host, by, only) {
       bed.throwIfBroken();
       invariant(by === null, "snapshots of other sites' disks are refused");
-      if (bed.alive(host)) {
-        throw new HarnessError("BAD_SCENARIO", `${host} is running: its disk cannot be replaced`, {
-          hint: "Kill it first.",
-        });
-      }
+      requireDiskFree(host, bed.alive(host));
       let changed = 0;
       for (const vm of only === undefined ? vms : [only]) {
         const summary = await remote.summarize(host, diskOf(nodes, host, vm));

@@ -9,7 +9,7 @@ import type { QuorumRecord } from "../../../../node/core/quorum/messages.ts";
 import type { SimBed } from "../../../bed/sim/sim-bed.ts";
 import type { SparseBytes } from "../../../bed/sim/sparse-bytes.ts";
 import type { Disks, Hardware, SavedDisk } from "../../../rig/bed.ts";
-import { HarnessError } from "../../../support/errors.ts";
+import { requireDiskFree } from "../../../rig/targets.ts";
 import { type Cluster, hostOf } from "./cluster.ts";
 import type { SimHost } from "./sim-host.ts";
 
@@ -27,11 +27,7 @@ export function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
       const host = hostOf(cluster, name, vm);
       const files = by === null ? null : images.get(by);
       invariant(files !== undefined, "an image is put back into the run that it was made in");
-      if (host.isAlive()) {
-        throw new HarnessError("BAD_SCENARIO", `${name} is running: its disk cannot be replaced`, {
-          hint: "Kill it first.",
-        });
-      }
+      requireDiskFree(name, host.isAlive());
       return partsOf(cluster, name)
         .map((part, index) =>
           vm === undefined || part === host ? part.replaceDisk(files?.[index] ?? null) : 0,
