@@ -174,10 +174,12 @@ function* rawLines(path: string): Generator<RawLine> {
   }
 }
 
-export function parseJson(text: string): Parsed<unknown> {
+export function parseJson(
+  text: string,
+  parse: (text: string) => unknown = JSON.parse,
+): Parsed<unknown> {
   try {
-    const value: unknown = JSON.parse(text);
-    return { ok: true, value };
+    return { ok: true, value: parse(text) };
   } catch (error: unknown) {
     return { ok: false, why: messageOf(error) };
   }

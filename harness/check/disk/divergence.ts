@@ -8,6 +8,7 @@ import { counted } from "../shared/wording.ts";
 import {
   type BadBlock,
   type BlockAddress,
+  type CopySide,
   compareVolume,
   LISTED_MAX,
   type VolumeFigures,
@@ -119,10 +120,7 @@ function copyOn({ disk, image }: ReadDisk, wanted: VmImage): OnDisk {
   return vm === undefined ? { disk: NO_BYTES, vm: blankOf(wanted) } : { disk, vm };
 }
 
-interface OnDisk {
-  readonly disk: DiskBytes;
-  readonly vm: VmImage;
-}
+type OnDisk = Omit<CopySide, "volume">;
 
 function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly VolumeFigures[] {
   const others = new Map(right.vm.volumes.map((volume) => [volume.volume, volume]));

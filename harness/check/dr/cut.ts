@@ -5,7 +5,8 @@
  */
 
 import type { Micros } from "../../record/types.ts";
-import { type AnyOperation, isKeyValue, type Operation } from "../shared/operations.ts";
+import { type AnyOperation, isKeyValue } from "../shared/operations.ts";
+import { groupBy } from "../shared/stats.ts";
 
 export interface Cut {
   /** The operations before the cut. Writes that could be on either side are indeterminate. */
@@ -63,12 +64,8 @@ function sortWrites(
   history: readonly AnyOperation[],
   { later, deletedAt }: CutEvidence,
 ): { readonly kept: Set<AnyOperation>; readonly lost: Set<AnyOperation> } {
-  const reads = new Map<string, Operation[]>();
-  for (const read of later.filter(isKeyValue)) {
-    if (isUpdate(read)) continue;
-    if (!reads.has(read.key)) reads.set(read.key, []);
-    reads.get(read.key)?.push(read);
-  }
+  const observations = later.filter(isKeyValue).filter((operation) => !isUpdate(operation));
+  const reads = groupBy(observations, ({ key }) => key);
   const kept = new Set<AnyOperation>();
   const lost = new Set<AnyOperation>();
   for (const write of history.filter(isKeyValue)) {

@@ -1,7 +1,6 @@
 /** Reads the events of a JSON history, in one array or one to a line, without rounding numbers. */
-import { linesOf, type parseJson, type RecordFile } from "../../record/reader.ts";
+import { linesOf, parseJson, type RecordFile } from "../../record/reader.ts";
 import type { Json } from "../../record/types.ts";
-import { messageOf } from "../../support/errors.ts";
 import { parseExactJson } from "../../support/input/exact-json.ts";
 import { isList, literal, parseNumber } from "../shared/values.ts";
 import { badHistory } from "./bad-history.ts";
@@ -44,12 +43,7 @@ export function jsonEvents<Event>(
 }
 
 function parseExactly(text: string): ReturnType<typeof parseJson> {
-  try {
-    const value = parseExactJson(text, (number) => parseNumber(number) ?? literal(number));
-    return { ok: true, value };
-  } catch (error: unknown) {
-    return { ok: false, why: messageOf(error) };
-  }
+  return parseJson(text, () => parseExactJson(text, (it) => parseNumber(it) ?? literal(it)));
 }
 
 function parseArray(text: string, name: string): RecordFile<Json> {

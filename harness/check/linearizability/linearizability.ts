@@ -8,6 +8,7 @@
 import type { CheckResult } from "../../record/types.ts";
 import { unreachable } from "../../support/errors.ts";
 import type { Operation } from "../shared/operations.ts";
+import { groupBy } from "../shared/stats.ts";
 import { textOfId } from "../shared/values.ts";
 import { counted } from "../shared/wording.ts";
 import { listModel, registerModel } from "./models.ts";
@@ -95,15 +96,9 @@ function withInitial(operations: readonly Operation[], value?: string): readonly
 
 export function operationsByKey(
   operations: readonly Operation[],
-): ReadonlyMap<string, Operation[]> {
-  const keys = new Map<string, Operation[]>();
-  for (const operation of operations) {
-    if (operation.f === "ping") continue;
-    const known = keys.get(operation.key);
-    if (known === undefined) keys.set(operation.key, [operation]);
-    else known.push(operation);
-  }
-  return keys;
+): ReadonlyMap<string, readonly Operation[]> {
+  const keyed = operations.filter(({ f }) => f !== "ping");
+  return groupBy(keyed, ({ key }) => key);
 }
 
 interface Budget {

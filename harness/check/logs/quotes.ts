@@ -12,7 +12,7 @@ import type {
   VerdictDocument,
 } from "../../record/types.ts";
 import { faultsOf } from "../shared/events.ts";
-import { commonestFirst } from "../shared/stats.ts";
+import { commonestFirst, groupBy } from "../shared/stats.ts";
 import { announcedWaitUs, type LogLine } from "./announced-retry.ts";
 import { isErrorLine } from "./error-lines.ts";
 
@@ -57,8 +57,7 @@ export function crashesIn(events: readonly RunEvent[]): readonly Crash[] {
   const exits = eventsNamed(events, "exit").filter(
     ({ at, expected, isCrash }) => at >= from && (expected === false || isCrash === true),
   );
-  return [...new Set(exits.map(({ process = "" }) => process))].map((service) => {
-    const own = exits.filter(({ process }) => process === service);
+  return [...groupBy(exits, ({ process = "" }) => process)].map(([service, own]) => {
     const { at: exitAt = 0, status = null } = own[0] ?? {};
     const log = eventsNamed(events, "log")
       .filter(({ at, process }) => process === service && at >= from && at <= exitAt)
@@ -82,8 +81,7 @@ export function errorsBetween(
   const all = eventsNamed(events, "log").map(
     ({ at, process = "", line = "" }): LogLine => ({ at, process, text: line }),
   );
-  return [...new Set(all.map(({ process }) => process))].flatMap((name) => {
-    const own = all.filter(({ process }) => process === name);
+  return [...groupBy(all, ({ process }) => process).values()].flatMap((own) => {
     const errors = newErrorsIn(own, { loadAt, from: firstFaultAt });
     return lastDistinct(errors.filter(({ at }) => at >= from && at < until));
   });
@@ -133,8 +131,7 @@ function logsIn(events: readonly RunEvent[], start: Start, isStuck: boolean): re
   const exits = eventsNamed(events, "exit").filter(
     ({ expected, isCrash }) => expected === false || isCrash === true,
   );
-  const logs = [...new Set(all.map(({ process }) => process))].map((name) => {
-    const own = all.filter(({ process }) => process === name);
+  const logs = [...groupBy(all, ({ process }) => process)].map(([name, own]) => {
     const exitAt = exits.findLast(({ process }) => process === name)?.at;
     const errors = newErrorsIn(own, start);
     // A process may exit without logging an error. Its last lines are then quoted instead.

@@ -9,6 +9,7 @@
 import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf } from "../shared/events.ts";
+import { milliseconds } from "../shared/wording.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 
 /** Event of the harness: an operator is about to ask something of a host (`op`, `on`, `keep`). */
@@ -34,8 +35,7 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
       ({ at, keep }) => keep === other.host && at >= since && at <= own.until,
     );
     if (isChosen || (commands.length === 0 && !hasReportedSplit(own, since, events))) continue;
-    const when = (own.until / 1_000).toFixed(3);
-    const why = `host ${own.host} discarded its copy at ${when} ms, but no operator had chosen host ${other.host}`;
+    const why = `host ${own.host} discarded its copy at ${milliseconds(own.until)} ms, but no operator had chosen host ${other.host}`;
     return [{ name, verdict: "fail", why }];
   }
   if (commands.length === 0) return [];
@@ -103,7 +103,7 @@ function unrequestedStandalone(
     const from = since;
     if (commands.some((command) => command.keep === host && command.at >= from && command.at <= at))
       continue;
-    return `host ${host} left a mismatch stop and became standalone at ${(at / 1_000).toFixed(3)} ms, but no operator had chosen its machine`;
+    return `host ${host} left a mismatch stop and became standalone at ${milliseconds(at)} ms, but no operator had chosen its machine`;
   }
   return null;
 }

@@ -27,14 +27,6 @@ export interface OneRunnerOptions {
   readonly isSplitExpected?: boolean;
 }
 
-export interface OneRunnerFigures {
-  readonly check: CheckResult;
-  /** The number of (boot, generation, host) combinations that produced output. */
-  readonly outputs: number;
-  /** The number of grants and pages that made a host standalone. */
-  readonly rights: number;
-}
-
 /** One host's output in one generation and boot. */
 interface Output {
   readonly boot: string;
@@ -51,12 +43,11 @@ interface Output {
 export function checkOneRunner(
   events: readonly RunEvent[],
   options: OneRunnerOptions = {},
-): OneRunnerFigures {
+): { readonly check: CheckResult } {
   // The recovery host has generations of its own. `consistent-prefix` checks it against the pair.
   const outputs = outputsOf(events).filter(({ host }) => host !== RECOVERY_HOST);
   const periods = solePeriods(events);
   const rights = rightsOf(events, periods);
-  const figures = { outputs: outputs.length, rights: rights.length };
   const isSplitExpected = options.isSplitExpected === true;
   const exemptUntil = (right: Right, output: Output): Micros =>
     isSplitExpected ? splitUntil(right, output, periods) : Number.NEGATIVE_INFINITY;
@@ -65,7 +56,7 @@ export function checkOneRunner(
     isSplitExpected || check.verdict !== "pass"
       ? null
       : (olderBoot(outputs, events) ?? passedOn(outputs, events));
-  return { check: older ?? check, ...figures };
+  return { check: older ?? check };
 }
 
 function judge(

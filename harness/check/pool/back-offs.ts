@@ -5,9 +5,11 @@
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
+import type { Gap } from "../recovery/gaps.ts";
+import { outside } from "../recovery/pauses.ts";
 import { faultsOf, healedAt } from "../shared/events.ts";
 import { guestSpansIn } from "../timeline/guest-time.ts";
-import { hostOf, type PoolPeriod, type Span } from "./periods.ts";
+import { hostOf, type PoolPeriod } from "./periods.ts";
 
 /** @param firstMs the back-off after a host's first failure; it doubles with each further one */
 export function withoutBackOffs(
@@ -16,7 +18,7 @@ export function withoutBackOffs(
   firstMs: number,
 ): readonly PoolPeriod[] {
   const nextMs = new Map<string, number>();
-  const backOffs = eventsNamed(events, "guest-not-started").map(({ at, source }): Span => {
+  const backOffs = eventsNamed(events, "guest-not-started").map(({ at, source }): Gap => {
     const waitMs = nextMs.get(source) ?? firstMs;
     nextMs.set(source, 2 * waitMs);
     return { from: at, to: at + 1_000 * waitMs };
@@ -42,11 +44,6 @@ export function withoutGuestTime(
   return periods.map((period) => ({ ...period, gaps: spans.reduce(without, period.gaps) }));
 }
 
-function without(gaps: readonly Span[], cut: Span): readonly Span[] {
-  return gaps
-    .flatMap(({ from, to }) => [
-      { from, to: Math.min(to, cut.from) },
-      { from: Math.max(from, cut.to), to },
-    ])
-    .filter(({ from, to }) => from < to);
+function without(gaps: readonly Gap[], cut: Gap): readonly Gap[] {
+  return gaps.flatMap((gap) => outside(gap, [cut])).filter(({ from, to }) => from < to);
 }

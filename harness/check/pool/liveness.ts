@@ -4,8 +4,9 @@
  * cover. periods.ts supplies the periods, with such a cause as their `excuse`.
  */
 import type { CheckResult, Outage } from "../../record/types.ts";
+import type { Gap } from "../recovery/gaps.ts";
 import { notJudged, OUTAGE_MIN_US } from "../verdict.ts";
-import { longestGapMs, type PoolPeriod, type Span } from "./periods.ts";
+import { longestGapMs, type PoolPeriod } from "./periods.ts";
 
 export function checkPoolLiveness(periods: readonly PoolPeriod[], limitMs: number): CheckResult {
   const name = "liveness";
@@ -49,7 +50,7 @@ function joinCauses(periods: readonly PoolPeriod[]): readonly PoolPeriod[] {
 }
 
 /** The boundary between two periods is not an acknowledgement. */
-function joinGaps(before: readonly Span[], [first, ...rest]: readonly Span[]): readonly Span[] {
+function joinGaps(before: readonly Gap[], [first, ...rest]: readonly Gap[]): readonly Gap[] {
   const last = before.at(-1);
   if (last === undefined || first === undefined) return before;
   return [...before.slice(0, -1), { from: last.from, to: first.to }, ...rest];

@@ -5,6 +5,7 @@
  */
 import { linesOfVm } from "../../record/by-vm.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
+import type { Gap } from "../recovery/gaps.ts";
 import { outside, pausesIn } from "../recovery/pauses.ts";
 import {
   type Disruption,
@@ -31,20 +32,15 @@ interface PoolShape {
   readonly spareHosts: number;
 }
 
-export interface Span {
-  readonly from: Micros;
-  readonly to: Micros;
-}
-
 /** One period of one VM. */
-export interface PoolPeriod extends Span {
+export interface PoolPeriod extends Gap {
   readonly vm: string;
   /** Why Level 1 does not protect the VM in this period, or null if it does. */
   readonly excuse: string | null;
   /** A host had failed, or the VM booted. */
   readonly hasFailure: boolean;
   /** The spans without an acknowledged write, which fill the period with the harness's pauses. */
-  readonly gaps: readonly Span[];
+  readonly gaps: readonly Gap[];
 }
 
 /** Null if the fault phase did not end. */

@@ -82,6 +82,11 @@ export function byTime<Item>(
   };
 }
 
+export function bySpan<Span extends Gap>(spans: readonly Span[]): During<Span> {
+  const fromOf = ({ from }: Gap): Micros => from;
+  return byTime(spans, fromOf, ({ to }) => to);
+}
+
 /** The first of equally long ones. */
 export function longestOf<Own extends Gap>(gaps: readonly Own[]): Own | null {
   return gaps.reduce<Own | null>(

@@ -5,6 +5,7 @@ import { faultsOf } from "../shared/events.ts";
 import { type Operation, phaseStart } from "../shared/operations.ts";
 import type { Boot } from "./boots.ts";
 import {
+  bySpan,
   byTime,
   type During,
   type FaultWindow,
@@ -179,16 +180,8 @@ export function observerOf(
 ): (at: Micros, next: Micros) => Probed {
   const { waits, baselineLongest } = probe;
   const { closed, open, nextAck, keepsFailing } = gapsOf(probe, firstFault, convergedAt);
-  const gapsDuring = byTime(
-    closed,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
-  const waitsDuring = byTime(
-    waits.spans,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
+  const gapsDuring = bySpan(closed);
+  const waitsDuring = bySpan(waits.spans);
   const sent = byTime(probe.sent, ({ invokedAt }) => invokedAt);
   const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
   return (at, next) => {

@@ -10,7 +10,9 @@
 import { BlockMapBuilder } from "../../record/block-map.ts";
 import type { AuditFields } from "../../record/event-fields.ts";
 import type { Micros } from "../../record/types.ts";
+import { isChange } from "../pair/split-sides.ts";
 import type { Operation } from "../shared/operations.ts";
+import { groupBy } from "../shared/stats.ts";
 import { counted } from "../shared/wording.ts";
 
 /** A list is its elements on separate lines. Null: no such key. */
@@ -25,14 +27,11 @@ const SHOWN_MAX = 24;
 
 /** The keys that clients may have written, and when each value may have been applied. */
 export class WrittenKeys {
-  readonly #updates = new Map<string, Operation[]>();
+  readonly #updates: ReadonlyMap<string, readonly Operation[]>;
 
   constructor(operations: readonly Operation[]) {
-    for (const it of operations) {
-      if (it.end.kind === "fail" || !["write", "cas", "append", "delete"].includes(it.f)) continue;
-      const updates = this.#updates.get(it.key) ?? [];
-      if (updates.push(it) === 1) this.#updates.set(it.key, updates);
-    }
+    const updates = operations.filter((it) => it.end.kind !== "fail" && isChange(it));
+    this.#updates = groupBy(updates, ({ key }) => key);
   }
 
   /** In the order of their first writes. */

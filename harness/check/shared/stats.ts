@@ -57,3 +57,17 @@ export function partitionPoint<It>(sorted: readonly It[], isBefore: (item: It) =
   }
   return low;
 }
+
+/** Groups items in the order of first appearance. `Map.groupBy` needs Node 21. */
+export function groupBy<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => string,
+): ReadonlyMap<string, readonly Item[]> {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
+  }
+  return groups;
+}

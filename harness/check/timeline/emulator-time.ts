@@ -7,7 +7,7 @@
 import { eventsNamed } from "../../record/events.ts";
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import { sentAtOf } from "../clients/held-slots.ts";
-import { byTime, type Gap, joined, lengthOf } from "../recovery/gaps.ts";
+import { bySpan, type Gap, joined, lengthOf } from "../recovery/gaps.ts";
 import { outside } from "../recovery/pauses.ts";
 import { phaseStart } from "../shared/operations.ts";
 import type { Stretch, TimedRecord } from "./record.ts";
@@ -71,11 +71,7 @@ export function emulatorTimeIn(record: TimedRecord, of: SpansOf): readonly Stret
   // Each reply waits so long for the standby on any server.
   const roundTripUs = 2_000 * record.plan.topology.linkDelayMs;
   const waited = joined(waits.map(({ from, to }) => ({ from, to: to - roundTripUs })));
-  const waitedIn = byTime(
-    waited,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
+  const waitedIn = bySpan(waited);
   const guestTime = guestTimeOf(of);
   return loadIn(record, waits).flatMap((period) => {
     const running = within(guestTime, period);

@@ -6,7 +6,7 @@
  * or its application takes does not count (check/timeline/guest-time.ts).
  */
 
-import { byTime } from "../../../check/recovery/gaps.ts";
+import { bySpan, byTime, type Gap } from "../../../check/recovery/gaps.ts";
 import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import type { Operation } from "../../../check/shared/operations.ts";
 import { guestSpansIn } from "../../../check/timeline/guest-time.ts";
@@ -25,8 +25,6 @@ import {
   SWITCH_AT,
   wasServed,
 } from "./able-hosts.ts";
-
-type Span = Pick<Period, "from" | "to">;
 
 /** A time in which one host was able to serve and no step was injected or healed. */
 interface AbleSpan extends Pick<Period, "from" | "to" | "faults"> {
@@ -52,11 +50,7 @@ export function checkLiveness(
   );
   const scope = ofGuest.length === 0 ? "" : ", without the guest's own time";
   const writesDuring = byTime(writes, ({ to }) => to);
-  const pausesDuring = byTime(
-    pauses,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
+  const pausesDuring = bySpan(pauses);
   let longestMs = 0;
   for (const span of spans) {
     const paused = pausesDuring(span.from, span.to);
@@ -80,13 +74,9 @@ export function checkLiveness(
 function guestTimeIn(
   { events, hasApplication, clientSites }: VmRecord,
   periods: readonly Period[],
-): readonly Span[] {
+): readonly Gap[] {
   const switches = clientSites.map((site) => SWITCH_AT[site]);
-  const during = byTime(
-    periods,
-    ({ from }) => from,
-    ({ to }) => to,
-  );
+  const during = bySpan(periods);
   return guestSpansIn(events, { hasApplication, switches }).flatMap((span) =>
     during(span.from, span.to)
       .filter(({ obstacles }) => obstacles.get(span.host) === null)
@@ -96,7 +86,7 @@ function guestTimeIn(
 }
 
 /** A write that takes longer than a client waits is not service. */
-function timelyWrites(operations: readonly Operation[], withinUs: Micros): readonly Span[] {
+function timelyWrites(operations: readonly Operation[], withinUs: Micros): readonly Gap[] {
   return operations
     .flatMap(({ f, role, invokedAt, end }) =>
       (f === "write" || role === "probe") && end.kind === "ok" && end.at - invokedAt <= withinUs
@@ -124,7 +114,7 @@ function ableSpansOf(periods: readonly Period[]): readonly AbleSpan[] {
 }
 
 /** From the sending of one successful write to the acknowledgement of the next. */
-function longestGap(span: AbleSpan, writes: readonly Span[], pauses: readonly Span[]): Span {
+function longestGap(span: AbleSpan, writes: readonly Gap[], pauses: readonly Gap[]): Gap {
   let { from } = span;
   let longest = { from, to: from };
   for (const next of [...writes.filter(({ to }) => to > span.from && to < span.to), span]) {
