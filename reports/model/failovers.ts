@@ -20,6 +20,7 @@ export const FATES = [
   { fate: "acknowledged", label: "acknowledged later", isChecked: true },
   { fate: "whole", label: "stored without a reply", isChecked: true },
   { fate: "absent", label: "not stored", isChecked: true },
+  { fate: "covered", label: "checked without their ids", isChecked: true },
   { fate: "cut", label: "cut between requests", isChecked: false },
   { fate: "unread", label: "not read back", isChecked: false },
 ] as const satisfies readonly { fate: Fate; label: string; isChecked: boolean }[];

@@ -26,6 +26,10 @@ export function stuckWritesOf(table: WriteTable): readonly TracedWrite[] {
   return refusedForGood(table).filter(({ fate }) => ["absent", "half-done", "cut"].includes(fate));
 }
 
+function isUndecided({ fate }: TracedWrite): boolean {
+  return fate === "unread" || fate === "covered";
+}
+
 function lastErrorOf({ attempts }: TracedWrite): string {
   const { end } = attempts.at(-1) ?? {};
   return (end?.kind !== "ok" && end?.error) || "no reply";
@@ -38,7 +42,7 @@ export function checkRetries(
 ): readonly CheckResult[] {
   const refused = refusedForGood(table);
   const stuck = stuckWritesOf(table);
-  const unread = refused.filter(({ fate }) => fate === "unread");
+  const unread = refused.filter(isUndecided);
   const example = stuck[0] ?? unread[0] ?? refused[0];
   if (example === undefined) return [];
   const whole = refused.length - stuck.length - unread.length;
@@ -50,7 +54,7 @@ export function checkRetries(
   const fates = counts.flatMap(([count, what]) => (count === 0 ? [] : `${grouped(count)} ${what}`));
   const stored = whole === 0 && unread.length === 0 ? "none is stored whole" : fates.join(", ");
   const why = `${counted(refused.length, "write")} can never be acknowledged, although new writes succeed: ${stored}; e.g. id ${example.id}, ${describeFaultOf(example, faults)}, last got ${lastErrorOf(example)}`;
-  const others = table.writes.filter((it) => it.fate === "unread" && !refused.includes(it));
+  const others = table.writes.filter((it) => isUndecided(it) && !refused.includes(it));
   if (unread.length > 0 && table.absentByTotals > others.length) {
     const absent = grouped(table.absentByTotals - others.length);
     return [{ name, verdict: "fail", why: `${why}; by the totals, at least ${absent} not stored` }];

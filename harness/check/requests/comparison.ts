@@ -36,6 +36,8 @@ export type Fate =
   | "lost"
   /** A write of several requests, whose last one may not have arrived. */
   | "cut"
+  /** Not acknowledged, and checked without its id: by totals, or by the value that it overwrites. */
+  | "covered"
   /** Not acknowledged, and a read gave no answer, or none could be asked. */
   | "unread";
 

@@ -90,17 +90,19 @@ function decidedBy(
   const reads = comparisons.map(({ read }) => read);
   const load = totals === undefined ? [] : writes.map((write) => loadWriteOf(write));
   const found = totals && findingsOf(totals, reads, load);
-  if (found === undefined || !isSettled(found)) return { writes, absentByTotals: 0 };
-  const { agreed, byReads } = found;
   const isUnread = ({ fate, readings }: TracedWrite): boolean =>
     fate === "unread" && readings.length === 0;
-  const absentByTotals = Math.max(
-    0,
-    writes.filter(isUnread).length - (agreed.most - byReads.least),
-  );
-  const ofAll: Fate = agreed.least === byReads.most ? "whole" : "unread";
-  const fate = agreed.most === byReads.least ? "absent" : ofAll;
-  return { writes: writes.map((it) => (isUnread(it) ? { ...it, fate } : it)), absentByTotals };
+  const withFate = (fate: Fate): readonly TracedWrite[] =>
+    writes.map((write) => (isUnread(write) ? { ...write, fate } : write));
+  const isCovered = Boolean(found?.checked.length) || reads.some(({ by }) => by === "latest");
+  if (found === undefined || !isSettled(found))
+    return { writes: isCovered ? withFate("covered") : writes, absentByTotals: 0 };
+  const { agreed, byReads } = found;
+  const stored = agreed.most - byReads.least;
+  const absentByTotals = Math.max(0, writes.filter(isUnread).length - stored);
+  if (stored === 0) return { writes: withFate("absent"), absentByTotals };
+  if (agreed.least === byReads.most) return { writes: withFate("whole"), absentByTotals };
+  return { writes: isCovered ? withFate("covered") : writes, absentByTotals };
 }
 
 function readsIn(readBack: RecordedReadBack): readonly FinalRead[] {

@@ -13,6 +13,7 @@ import { MIRROR_MUTATIONS } from "./mutations/mirror.ts";
 import type { Mutation } from "./mutations/mutation.ts";
 import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { QUORUM_MUTATIONS } from "./mutations/quorum.ts";
+import { REQUEST_MUTATIONS } from "./mutations/requests.ts";
 import { RESYNC_MUTATIONS } from "./mutations/resync.ts";
 import { RIGHTS_MUTATIONS } from "./mutations/rights.ts";
 import { VERDICT_MUTATIONS } from "./mutations/verdict.ts";
@@ -30,5 +31,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...POOL_MUTATIONS,
   ...DR_MUTATIONS,
   ...HARNESS_MUTATIONS,
+  ...REQUEST_MUTATIONS,
   ...VERDICT_MUTATIONS,
 ];
