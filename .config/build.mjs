@@ -232,8 +232,8 @@ async function bundlePrograms() {
     ...FOR_NODE,
     entryPoints: inDist(PROGRAMS),
     outdir: join(DIST, "bin"),
-    // Needed only for a user's TypeScript file, and it loads its own files at run time.
-    external: ["jiti"],
+    // Few runs need these, and they load their own files at run time.
+    external: ["jiti", "@sqlite.org/sqlite-wasm"],
   });
   return metafile.inputs;
 }
