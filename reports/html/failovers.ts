@@ -15,6 +15,7 @@ const COLOURS: Readonly<Record<Fate, string>> = {
   acknowledged: "var(--green)",
   whole: "var(--blue)",
   absent: "color-mix(in srgb, var(--grey) 45%, var(--panel))",
+  covered: "color-mix(in srgb, var(--blue) 45%, var(--panel))",
   cut: "var(--teal)",
   unread: "var(--amber)",
 };

@@ -116,8 +116,11 @@ export function allowFor(
   const missing = new Set(
     own.flatMap(({ write }) => write.readings.filter(isMiss).map(({ comparison }) => comparison)),
   );
-  const keepsOldWrites = (read: ReadDescription): boolean =>
-    read.controls.proven.length === 0 || read.controls.proven.some((it) => showsWrite(it, read));
+  const keepsOldWrites = (read: ReadDescription): boolean => {
+    const oldest =
+      read.by === "latest" ? Object.values(read.answers).slice(0, 1) : read.controls.proven;
+    return oldest.length === 0 || oldest.some((it) => showsWrite(it, read));
+  };
   const isOfCrashes = [...missing].every((it) => keepsOldWrites(it.read) && !isStalled(it));
   if (!isOfCrashes || own.some(({ ageMs }) => ageMs === undefined)) return undefined;
   const line = allowLineFor(own.reduce((oldest, { ageMs = 0 }) => Math.max(oldest, ageMs), 0));

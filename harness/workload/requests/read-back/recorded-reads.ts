@@ -41,9 +41,7 @@ export function recordReadBack(slot: Slot, details: RequestDetails): void {
 function withTurns(read: ReadDescription, writer: Writer): ReadDescription {
   const inquiry = writer.turns?.inquiries.find((it) => it.read.name === read.name);
   if (inquiry === undefined) return read;
-  // The last write before the faults may have been read after the first.
-  const early = writer.acknowledged.slice(0, Math.max(0, writer.beforeFaults - 1));
-  const proven = [...read.proof.whole, ...inquiry.answersFor(early)];
+  const proven = [...read.proof.whole, ...(writer.turns?.baseline.get(inquiry) ?? [])];
   const controls = { ...read.controls, proven, fresh: [], young: [] };
   return { ...read, controls, answers: Object.fromEntries(inquiry.answers) };
 }

@@ -9,6 +9,7 @@ import type { ReadAnswer } from "../../../record/request-details.ts";
 import type { QuotedExchange } from "../../../record/story.ts";
 import type { Ending } from "../../../rig/connection.ts";
 import type { HttpSender } from "../../clients/http.ts";
+import { idsIn } from "../ids.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { quote } from "./quotes.ts";
 import { LAG_MS, type Reader } from "./reader.ts";
@@ -30,6 +31,7 @@ export class Turns {
   readonly inquiries: readonly Inquiry[];
   /** For the writes whose value was not there, by their ids. */
   readonly quotes = new Map<number, readonly QuotedExchange[]>();
+  readonly baseline = new Map<Inquiry, readonly ReadAnswer[]>();
   readonly #reader: Reader;
   readonly #writer: TurnTaker;
   readonly #comparisons: ReadonlyMap<Inquiry, Comparison>;
@@ -68,6 +70,12 @@ export class Turns {
     });
     this.#queue = turn;
     return turn;
+  }
+
+  /** Call it when the faults begin. The answers until then are references. */
+  endBaseline(): void {
+    for (const inquiry of this.inquiries)
+      this.baseline.set(inquiry, [...inquiry.answers.values()].filter(isServed));
   }
 
   /** The last reading. Call it when the load has stopped, and before any other write. */
@@ -123,12 +131,20 @@ export class Turns {
     }
     if (shown !== undefined && shown !== last) this.#seen.add(shown.id);
     if (isKnownWrong) return answer;
-    inquiry.answers.set(last.id, answer);
+    const isGone = shown === undefined && !isFailing(answer);
+    for (const { id } of isGone ? this.#undoneBy(inquiry) : [last]) inquiry.answers.set(id, answer);
     const isWrong =
       answer.status !== null && this.#comparisons.get(inquiry)?.findingOf(answer).fate !== "whole";
     if (!isWrong) this.#keepQuote(inquiry, last, undefined);
     else if (inquiry.last !== null) this.#keepQuote(inquiry, last, quote(inquiry.last, reader));
     return answer;
+  }
+
+  /** The acknowledged writes after the one that the last reply shows, or all if it shows none. */
+  #undoneBy({ last }: Inquiry): readonly Write[] {
+    const { acknowledged } = this.#writer;
+    const ids = idsIn(last?.reply?.body ?? "");
+    return acknowledged.slice(acknowledged.findLastIndex(({ id }) => ids.includes(id)) + 1);
   }
 
   #keepQuote({ read }: Inquiry, { id }: Write, quoted: QuotedExchange | undefined): void {

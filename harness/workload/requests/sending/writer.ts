@@ -105,6 +105,7 @@ export class Writer {
   /** Call it when the faults begin. No fault has caused what has failed until then. */
   beginFaults(): void {
     this.beforeFaults = this.acknowledged.length;
+    this.turns?.endBaseline();
     for (const write of this.#unacknowledged.values()) {
       const last = write.submission.log.at(-1);
       if (last?.failure) write.beforeFaults ??= last.reply === null ? "unanswered" : "refused";

@@ -21,7 +21,7 @@ async function settings(t: Parameters<typeof proved>[0], text = FILE) {
   await load.write(4);
   load.load.phase("fault");
   await load.write(1);
-  load.fault();
+  if (!text.includes("@allow")) load.fault();
   return { state, down, load, shop };
 }
 
@@ -64,6 +64,24 @@ await t.test("a value of unknown outcome that was seen and replaced must not ret
   await load.write(2);
   state.titles.pop();
   t.match((await load.judge()).durability, /^fail: .* 1 lost/);
+});
+
+await t.test("an allowed loss covers a value that goes back a little, and no reset", async (t) => {
+  const text = FILE.replace("GET", "# @allow loss 40s\nGET");
+  for (const [kept, verdict] of [
+    [-2, /^pass: @allow accepts 2 lost/],
+    [1, /^fail/],
+  ] as const) {
+    const { state, load } = await settings(t, text);
+    load.skip(60_000);
+    await load.write(2);
+    load.fault();
+    state.titles = state.titles.slice(0, kept);
+    await load.write(1);
+    const { durability, stories } = await load.judge();
+    t.match(durability, verdict);
+    t.equal(stories[0]?.allow, undefined);
+  }
 });
 
 await t.test("the rest of the reply must be whole", async (t) => {
