@@ -19,7 +19,7 @@ const TALLY_KINDS = ["start", "sent", "writes", "repeat", "cut", "run", "idle", 
 export interface Tally extends WriteCounts {
   /**
    * What came before it. `start`: anything, so it only begins a period. `writes`: new writes, and no
-   * fault. `sent`: those of the next tally, which had no time to settle; it ends no period.
+   * fault. `sent`: some of those, which had no time to settle; it ends no period.
    * `repeat`: a write that was sent again. `cut`: the first requests of one write. `run`: the
    * load and its faults. `idle`: nothing. `fault`: a fault without load.
    */

@@ -13,9 +13,11 @@ import { findCompose } from "./docker.ts";
 
 export const GUESTBOOK = join(packageRoot(), "docs/examples/guestbook");
 
-export function copyOfGuestbook(t: Test): string {
+/** @param requests the file that becomes its `requests.http`. The example's own has a `COUNT` */
+export function copyOfGuestbook(t: Test, requests = "by-id.http"): string {
   const folder = t.testdir();
   cpSync(GUESTBOOK, folder, { recursive: true });
+  cpSync(join(GUESTBOOK, requests), join(folder, "requests.http"));
   return folder;
 }
 

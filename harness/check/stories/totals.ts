@@ -67,13 +67,22 @@ function halfDoneIn(totals: RunTotals): Told | undefined {
   if (compared.length === 0 || !isEmpty(agreed)) return undefined;
   // No more writes are whole than the lowest total has. What the others have besides are parts.
   const whole = Math.max(Math.floor(agreed.most), Math.ceil(byReads.least));
+  const having = compared.filter(({ span }) => span.least > whole || span.most < whole);
+  const lacking = compared.filter(({ span }) => span.most < agreed.least);
+  // Under `@allow loss` above the write, the parts may be those of acknowledged writes.
+  const exceptions = [
+    { wrong: having, allowance: { kind: "partial" } },
+    { wrong: lacking, allowance: { kind: "loss", lossMs: WRITE_BACK_MS } },
+    { wrong: lacking, allowance: { kind: "loss" } },
+  ] as const;
+  const settles = ({ wrong, allowance }: Pick<Told, "wrong" | "allowance">): boolean =>
+    !isEmpty(totals.allowing(linesFor(wrong, allowance)).agreed);
   return {
+    ...(exceptions.find(settles) ?? exceptions[0]),
     check: "atomicity",
     title: `Writes are half done: ${describeDisagreement(totals)}`,
     remedy: `Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start. ${AMBIGUOUS}`,
-    wrong: compared.filter(({ span }) => span.least > whole || span.most < whole),
     shown: compared,
-    allowance: { kind: "partial" },
   };
 }
 

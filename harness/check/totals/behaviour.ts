@@ -108,46 +108,62 @@ export function behaviourOf(total: Total, all: readonly Total[]): Behaviour {
     ...(whyUnchecked && { whyUnchecked }),
     ...(whyUnbounded && { whyUnbounded }),
     keepsRefusals,
-    isStalled: batches.length > 0 && batches.every(({ growth }) => growth === 0),
+    isStalled:
+      batches.length > 0 && beforeFaultIn(total.controls).every(({ growth }) => growth === 0),
   };
 }
 
+/** What a total lacks is explained only if it also falls, or varies both ways, without a fault. */
 function whyUncheckedOf(total: Total): string | undefined {
   const { step, controls } = total;
   if (step === undefined) return "not in proportion to the writes";
-  if (only("idle", controls).some(({ growth }) => growth !== 0))
-    return "changing without any write or fault";
-  if (
-    batchesOf(total).some(
-      ({ growth, earlyGrowth }) => earlyGrowth / step > Math.max(0, growth / step),
-    )
-  )
-    return "keeping a write only for a while";
-  if (variantsOf(total, step).length >= CONTROLS_NEEDED)
-    return "out of proportion without a fault too";
-  return undefined;
+  const calm = beforeFaultIn(controls);
+  if (calm.some(({ moves }) => moves.some((move) => move / step < 0)))
+    return "losing rows without a fault too";
+  // Writes that only ever lack rows may be a fault's lasting damage, such as one dead partition.
+  const signs = variantsOf(total, step).map((batch) => Math.sign(deviationOf(batch, step)));
+  return new Set(signs).size > 1 ? "out of proportion without a fault too" : undefined;
+}
+
+/** By how many writes the controls are out of proportion in all. Late rows make up for missing ones. */
+function balanceOf({ controls }: Total, step: number): number {
+  return beforeFaultIn(controls).reduce((sum, period) => sum + deviationOf(period, step), 0);
 }
 
 function whyUnboundedOf(total: Total, all: readonly Total[]): string | undefined {
-  const { step = 1, isLate, isOfRows } = total;
+  const { step = 1, isLate, isOfRows, controls, values, earlierWrites } = total;
   if (isLate) return "first rows only after the proof";
-  if (gainsAtStart(total, step)) return "growing with each start";
-  // If every table grows, the write is stored again. A stated total must not move with a retry.
-  const hasSteadyOther = all.some((it) => it.step !== undefined && !gainsOnRepeat(it));
-  const isLog = isOfRows && gainsOnRepeat(total) && hasSteadyOther;
-  return isLog ? "growing with each attempt" : undefined;
+  const variants = variantsOf(total, step);
+  const exceeding = batchesOf(total).filter((batch) => deviationOf(batch, step) > 0);
+  // If most new writes add too much, a fault has changed the application.
+  if (exceeding.some((batch) => !variants.includes(batch))) return undefined;
+  if (exceeding.length >= CONTROLS_NEEDED) return "out of proportion without a fault too";
+  const hasRisen = only("idle", controls).some(({ growth }) => growth / step > 0);
+  if (hasRisen && balanceOf(total, step) > 0) return "growing without any write or fault";
+  // No stated total may move with a start or a retry. If every table does, writes are stored again.
+  const others = isOfRows ? all.filter((it) => it !== total && it.step !== undefined) : [];
+  const hadOwnRows = isOfRows && (values[0] ?? 0) > earlierWrites * step;
+  if (gainsAtStart(total) && (hadOwnRows || !others.every(gainsAtStart)))
+    return "growing with each start";
+  return gainsOnRepeat(total) && !others.every(gainsOnRepeat)
+    ? "growing with each attempt"
+    : undefined;
 }
 
 function gainsOnRepeat({ proof, step = 1 }: Total): boolean {
   return only("repeat", proof).some(({ growth }) => growth / step > 0);
 }
 
-/** Work that each start repeats for earlier writes grows with those, and is blamed. */
-function gainsAtStart({ controls }: Total, step: number): boolean {
-  const faults = only("fault", controls);
-  const [first = 0, second = first] = faults.map(
+/** What each fault without load has added, in writes. */
+export function startGainsOf({ controls, step = 1 }: Total): readonly number[] {
+  return only("fault", controls).map(
     ({ growth, acknowledged }) => writesIn(growth, step) - acknowledged,
   );
-  const between = only("writes", controls).at(-1)?.acknowledged ?? 0;
+}
+
+/** Work that each start repeats for earlier writes grows with those, and is blamed. */
+function gainsAtStart(total: Total): boolean {
+  const [first = 0, second = first] = startGainsOf(total);
+  const between = only("writes", total.controls).at(-1)?.acknowledged ?? 0;
   return first > 0 && (Math.abs(second - first) < 1 || second < between);
 }

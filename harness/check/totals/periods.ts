@@ -3,8 +3,8 @@ import type { RecordedTotal, RecordedTotals, Tally } from "../../record/totals.t
 
 export interface Period extends Tally {
   readonly growth: number;
-  /** Its growth right after the writes. 0 if it was not read then. */
-  readonly earlyGrowth: number;
+  /** From each of its counts to the next. */
+  readonly moves: readonly number[];
 }
 
 export interface Periods {
@@ -15,20 +15,28 @@ export interface Periods {
   readonly controls: readonly Period[];
 }
 
-/** A decimal step has no exact double, so a number of writes this near to a whole one is whole. */
-const ROUNDING = 1e-4;
+/** A double that many steps have moved is exact to this many digits. */
+const DIGITS = 13;
+/** So a number of writes is whole if it is within this share of a whole one. */
+const ROUNDING = 1e-9;
+
+function growthOf(before: number, after: number): number {
+  const wholeDigits = Math.ceil(Math.log10(Math.max(1, Math.abs(before), Math.abs(after))));
+  return Number((after - before).toFixed(Math.max(0, DIGITS - wholeDigits)));
+}
 
 export function periodsOf(
   { values }: RecordedTotal,
   { tallies }: Pick<RecordedTotals, "tallies">,
 ): Periods {
   const periods = tallies.map((tally, index) => {
-    const hasEarly = tallies[index - 1]?.after === "sent";
-    const before = values[index - (hasEarly ? 2 : 1)] ?? null;
+    const begins = tallies.findLastIndex(({ after }, at) => at < index && after !== "sent");
+    const before = values[begins] ?? null;
     const after = values[index] ?? null;
     if (before === null || after === null || ["start", "sent"].includes(tally.after)) return [];
-    const early = (hasEarly ? values[index - 1] : null) ?? before;
-    return [{ ...tally, growth: after - before, earlyGrowth: early - before }];
+    const seen = values.slice(begins, index + 1).filter((value) => value !== null);
+    const moves = seen.slice(1).map((value, at) => growthOf(seen[at] ?? value, value));
+    return [{ ...tally, growth: growthOf(before, after), moves }];
   });
   const found = tallies.findIndex(({ after }) => after === "run");
   const runAt = found < 0 ? tallies.length : found;
@@ -47,7 +55,7 @@ export function only(kind: Tally["after"], periods: readonly Period[]): readonly
 export function writesIn(growth: number, step: number): number {
   const writes = growth / step;
   const nearest = Math.round(writes) + 0;
-  return Math.abs(writes - nearest) < ROUNDING ? nearest : writes;
+  return Math.abs(writes - nearest) < ROUNDING * Math.max(1, Math.abs(nearest)) ? nearest : writes;
 }
 
 /** By how many writes it lies above the sent ones, or (negative) below the acknowledged ones. */
@@ -68,7 +76,7 @@ export function stepOf(batches: readonly Period[], isOfRows: boolean): number | 
     (_, unacknowledged) => first.acknowledged + unacknowledged,
   );
   return stored
-    .map((writes) => Number((first.growth / writes).toPrecision(9)))
+    .map((writes) => Number((first.growth / writes).toPrecision(DIGITS)))
     .filter((step) => !isOfRows || Number.isInteger(step))
     .find((step) => others.every((batch) => deviationOf(batch, step) === 0));
 }

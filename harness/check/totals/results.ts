@@ -4,7 +4,7 @@ import { counted, grouped } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
 import { allowancesOf, type Finding, isEmpty } from "./findings.ts";
 import type { RunTotals } from "./run-totals.ts";
-import { describeAmounts, describeReasons, namesOf } from "./wording.ts";
+import { describeAmounts, describeReasons, namesOf, typedName } from "./wording.ts";
 
 const WORST_FIRST = ["fail", "unknown", "pass"] as const;
 
@@ -38,11 +38,12 @@ export function halfDoneBy({ agreed }: RunTotals): number {
 function doubtOf(totals: RunTotals): string | undefined {
   const { recorded, unchecked, undecided, all } = totals;
   const [failed] = recorded.errors;
-  if (failed !== undefined) return `"${failed.read}" gave no numbers: ${failed.error}`;
+  if (failed !== undefined)
+    return `"${failed.read}" gave no numbers: ${JSON.stringify(failed.error)}`;
   const stated = unchecked.filter(({ total }) => !total.isOfRows);
   if (stated.length > 0) return `a @total cannot be checked: ${describeReasons(stated, all)}`;
   if (undecided.length === 0) return undefined;
-  return `${describeAmounts(undecided, all)}, and new writes add none: that is a size limit, or work that has stalled. For a limit, allow the loss there`;
+  return `${describeAmounts(undecided, all)}, and new writes add none: that is a size limit, or work that has stalled. For a limit, add the line "# @allow loss ${undecided.map(({ total }) => typedName(total.name)).join(" ")}"`;
 }
 
 export function durabilityOfTotals(totals: RunTotals): CheckResult {
@@ -68,14 +69,16 @@ export function durabilityOfTotals(totals: RunTotals): CheckResult {
   if (checked.length === 0) return notJudged(name, `no count follows the writes${left}`);
   const lacking = checked.filter(({ missing }) => missing > 0);
   const intact = checked.filter(({ missing }) => missing === 0);
-  const hidden = Math.floor(Math.min(agreed.most, byReads.most)) - byReads.least;
+  // Each unacknowledged write that is stored makes up for a lost one.
+  const hidden = byReads.most - Math.ceil(Math.max(agreed.least, byReads.least));
   const clauses = [
     intact.length > 0 && `none of ${ofAll} missing from ${names(intact, totals)}`,
     lacking.length > 0 &&
       `@allow accepts ${counted(lostIn(totals), "lost write")} in ${names(lacking, totals)}`,
     intact.length > 0 &&
       hidden > 0 &&
-      `a total alone could miss ${counted(hidden, "lost write")}, if as many unacknowledged ones are stored`,
+      Number.isFinite(hidden) &&
+      `a total alone could miss up to ${counted(hidden, "lost write")}, if as many unacknowledged ones are stored`,
   ];
   const why = `${clauses.filter(Boolean).join("; ")}${left}`;
   return { name, verdict: "pass", ...(lacking.length > 0 && { code: "allowed" }), why };
@@ -148,8 +151,13 @@ export function duplicatesOfTotals(totals: RunTotals, watch: string): CheckResul
   );
   const unbounded = checked.flatMap(({ total, whyUnbounded: why }) => (why ? { total, why } : []));
   const left = unbounded.length === 0 ? "" : `; not checked: ${describeReasons(unbounded, all)}`;
+  const hidden = Math.floor(totals.agreed.most) - totals.byReads.least;
   const clauses = [
     bounded.length > 0 && `no more than the ${ofAll} in ${names(bounded, totals)}${watch}`,
+    bounded.length > 0 &&
+      hidden > 0 &&
+      Number.isFinite(hidden) &&
+      `a total alone could take up to ${counted(hidden, "copy", "copies")} for unacknowledged writes`,
     allowed.length > 0 && `@allow accepts that ${describeAmounts(allowed, all)}`,
   ].filter(Boolean);
   if (clauses.length === 0) return notJudged(name, `no total has an upper bound${left}`);

@@ -15,7 +15,7 @@ export interface RunTotals extends Findings {
   readonly all: readonly Total[];
   /** Those that lack writes which no line allows. */
   readonly short: readonly Finding[];
-  /** Those that stopped growing between two faults: a size limit and a stall look the same there. */
+  /** Those that stopped growing, but not at a fault. A size limit and a slow stall look alike. */
   readonly undecided: readonly Finding[];
   /** Whether it has no more writes than were sent after the last fault. */
   isEmptied(finding: Finding): boolean;
@@ -23,7 +23,8 @@ export interface RunTotals extends Findings {
   allowing(further: readonly TotalAllowance[]): Findings;
 }
 
-const LIMITED = "at a size limit before any fault";
+/** The proof cannot see a worker that is less than this behind. */
+const UNSEEN_LAG_MS = 500;
 
 /** Undefined for a file without totals. */
 export function runTotalsOf(table: WriteTable, events: readonly RunEvent[]): RunTotals | undefined {
@@ -38,13 +39,9 @@ export function runTotalsOf(table: WriteTable, events: readonly RunEvent[]): Run
   const faults = faultSpansOf(events);
   const stopped = found.checked.filter(({ isShort, isStalled }) => isShort && isStalled);
   const stops = stopped.length === 0 ? [] : faults.map((it) => writesAt(it, table, recorded));
-  const isLimited = ({ writes }: Finding): boolean =>
-    writes >= 0 && writes < (stops[0]?.least ?? 0);
   const isOfFault = ({ writes }: Finding): boolean =>
     writes < 0 || stops.some(({ least, most }) => least <= writes && writes <= most);
-  const limited = stopped.filter(isLimited);
-  const undecided = stopped.filter((it) => !isLimited(it) && !isOfFault(it));
-  const checked = found.checked.filter((it) => !limited.includes(it));
+  const undecided = stopped.filter((finding) => !isOfFault(finding));
   const lastAt = faults.at(-1)?.from ?? 0;
   const earlier = writes.filter(({ attempts }) => attempts.every((it) => endedAtOf(it) < lastAt));
   return {
@@ -52,25 +49,23 @@ export function runTotalsOf(table: WriteTable, events: readonly RunEvent[]): Run
     recorded,
     load,
     all: [...found.checked, ...found.unchecked].map(({ total }) => total),
-    checked,
-    unchecked: [...found.unchecked, ...limited.map(({ total }) => ({ total, why: LIMITED }))],
-    short: checked.filter((it) => it.isShort && !undecided.includes(it)),
+    short: found.checked.filter((it) => it.isShort && !undecided.includes(it)),
     undecided,
     isEmptied: (finding) => finding.writes <= found.sent - earlier.length - recorded.beforeLoad,
     allowing: (further) => findingsOf(recorded, reads, load, further),
   };
 }
 
-/** How many writes a total has if this fault has stopped it. */
+/** How many writes a total has if this fault has stopped its worker, perhaps within a job. */
 function writesAt(
   { from, to }: FaultSpan,
   { writes }: WriteTable,
   { beforeLoad, lagMs }: RecordedTotals,
 ): { readonly least: number; readonly most: number } {
-  const doneBy = from - 1_000 * lagMs;
+  const doneBy = from - 1_000 * (lagMs + UNSEEN_LAG_MS);
   const done = writes.filter(({ attempts }) =>
     attempts.some(({ end }) => end.kind === "ok" && end.at < doneBy),
   );
   const begun = writes.filter(({ attempts }) => attempts.some(({ invokedAt }) => invokedAt <= to));
-  return { least: beforeLoad + done.length, most: beforeLoad + begun.length };
+  return { least: beforeLoad + done.length - 1, most: beforeLoad + begun.length };
 }

@@ -14,7 +14,10 @@ export function numberText(value: number): string {
 
 /** As an `@allow` line takes it. */
 export function typedName(name: string): string {
-  return /^[^\s,"'#]+$/.test(name) && !/^(\d|\/\/)/.test(name) ? name : JSON.stringify(name);
+  if (/^[^\s\p{C},"'#]+$/u.test(name) && !/^([-+\d.]|\/\/)|\[[^\]]*$/.test(name)) return name;
+  const escaped = (control: string): string =>
+    `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.stringify(name).replace(/\p{Cc}/gu, escaped);
 }
 
 /** @param all tells whether another read has a total of that name */

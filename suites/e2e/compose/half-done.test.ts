@@ -29,9 +29,11 @@ await t.test("an aimed crash finds two commits behind a slow hash", options, asy
 });
 
 await t.test("with one transaction, it passes and says what that is worth", options, async (t) => {
-  const cwd = copyOfGuestbook(t);
+  const cwd = copyOfGuestbook(t, "requests.http");
   const { status, out, err } = await inProject(cwd, `${RUN} --failovers 2`);
   t.equal(status, 0, "exit status", { out, err });
-  t.match(checksOf(latestVerdict(cwd)), { atomicity: /^pass/ });
+  t.match(checksOf(latestVerdict(cwd)), {
+    atomicity: /^pass: none half done: cards and entries have/,
+  });
   t.match(out.replaceAll(/\s+/g, " "), /aimed 1 failover .* under 95 % of random failovers/);
 });

@@ -9,7 +9,7 @@ import { releasedRoot } from "./released-build.ts";
 import { atMost, fact, type Row } from "./row.ts";
 
 const QUESTION = [
-  ...["limits", "--guest", "./compose.yml#db", "--workload", "./requests.http"],
+  ...["limits", "--guest", "./compose.yml#db", "--workload", "./by-id.http"],
   ...["--distance", "150mi", "--objective", "request p95 < 300ms"],
 ];
 const WITHIN_MS = 600_000;

@@ -10,7 +10,7 @@ import { releasedRoot } from "./released-build.ts";
 import { atMost, fact, type Row } from "./row.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
-const WHOLE = `--workload ${EXAMPLE}/requests.http --guest ${EXAMPLE}/compose.yml`;
+const WHOLE = `--workload ${EXAMPLE}/by-id.http --guest ${EXAMPLE}/compose.yml`;
 const LIMITS = `limits --distance 150mi --objective requestp95<300ms ${WHOLE}#db`;
 const VM_MB = 1_024;
 const PLAIN = { width: 100, colour: false, isTty: false };

@@ -13,7 +13,7 @@ import { releasedRoot } from "./released-build.ts";
 import { atMost, fact, figure, type Row } from "./row.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
-const GUEST_BOOK = `--guest ${EXAMPLE}/compose.yml --workload ${EXAMPLE}/requests.http`;
+const GUEST_BOOK = `--guest ${EXAMPLE}/compose.yml --workload ${EXAMPLE}/by-id.http`;
 const SHORT = 20;
 const LONG = 200;
 const TIMEOUT_MS = 3_600_000;

@@ -32,7 +32,9 @@ const measured = new Map<string, Promise<Series>>();
 const warmed = new Set<string>();
 
 function wordsOf(folder: string, out: string): readonly string[] {
-  const inputs = ["--guest", `${folder}/compose.yml`, "--workload", `${folder}/requests.http`];
+  // The release cannot read the guest book's COUNT.
+  const file = folder === GUEST_BOOK ? "by-id.http" : "requests.http";
+  const inputs = ["--guest", `${folder}/compose.yml`, "--workload", `${folder}/${file}`];
   return ["run", "level2/kill-active", ...inputs, "--out", out];
 }
 

@@ -285,6 +285,13 @@ function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessErr
     rules.length > 0
       ? `The reply must meet ${rules.join(" and ")}, which that for an absent write must not.`
       : "The read must reply with a 2xx that differs from its reply for an absent write: by the id, or by an @expect. A listing must fit one page.";
+  if (read.command !== undefined && read.by === "listing" && rules.length === 0)
+    return refusal(
+      reader,
+      why,
+      asked,
+      "To check the command's exit status, add # @expect status 0.",
+    );
   const hint = `${rule} For a slow worker, raise --workload-option drainMs.`;
   return refusal(reader, why, asked, hint);
 }

@@ -10,6 +10,7 @@ import type { QuotedExchange } from "../../../record/story.ts";
 import type { Ending } from "../../../rig/connection.ts";
 import type { HttpSender } from "../../clients/http.ts";
 import { idsIn } from "../ids.ts";
+import { askAll, awaitShown } from "./drain.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { quote } from "./quotes.ts";
 import { LAG_MS, type Reader } from "./reader.ts";
@@ -35,10 +36,10 @@ export class Turns {
   readonly #reader: Reader;
   readonly #writer: TurnTaker;
   readonly #comparisons: ReadonlyMap<Inquiry, Comparison>;
-  /** The writes without an acknowledgement that may take effect at any time. */
+  /** The writes besides the last acknowledged one that a read may show. */
   readonly #unknown = new Map<number, Write>();
-  /** Those of them that a read has shown. The next acknowledged write replaces them for good. */
-  readonly #seen = new Set<number>();
+  /** Those of them that have taken effect. The next acknowledged write replaces them for good. */
+  readonly #replaceable = new Set<number>();
   /** After this long, a failing read no longer holds up the writes. */
   readonly #patienceMs: number;
   #queue: Promise<unknown> = Promise.resolve();
@@ -64,8 +65,9 @@ export class Turns {
         return { kind: "fail", error };
       }
       const readUs = Math.round(1_000 * (this.#reader.now() - beganAtMs));
+      const isRetry = this.#writer.has(id);
       const ending = await this.#writer.sendNow(via, id);
-      this.#note(id, ending);
+      this.#note(id, ending, isRetry);
       return { ...ending, details: { ...ending.details, readUs } };
     });
     this.#queue = turn;
@@ -89,28 +91,49 @@ export class Turns {
     }
   }
 
-  #note(id: number, { kind }: Ending): void {
+  #note(id: number, { kind }: Ending, isRetry: boolean): void {
     this.#hasFailed = kind !== "ok";
     this.#failingSinceMs = undefined;
     if (kind === "info") this.#unknown.set(id, this.#writer.writeOf(id));
     if (kind !== "ok") return;
-    for (const replaced of [id, ...this.#seen]) this.#unknown.delete(replaced);
-    this.#seen.clear();
+    this.#unknown.delete(id);
+    // A retry may be answered from its key, and leave the value of a later write.
+    const before = isRetry ? this.#writer.acknowledged.at(-2) : undefined;
+    if (before !== undefined) {
+      this.#unknown.set(before.id, before);
+      this.#replaceable.add(before.id);
+      return;
+    }
+    for (const replaced of this.#replaceable) this.#unknown.delete(replaced);
+    this.#replaceable.clear();
   }
 
   /** @returns why the write must wait */
   async #read(via: HttpSender): Promise<string | undefined> {
     const last = this.#writer.acknowledged.at(-1);
     if (last === undefined) return undefined;
-    const answers = await Promise.all(this.inquiries.map((it) => this.#ask(it, via, last)));
-    const failed = answers.find(isFailing);
+    const replies = await Promise.all(this.inquiries.map((it) => this.#ask(it, via, last)));
+    const failed = replies.map(({ answer }) => answer).find(isFailing);
+    const open = replies.find(({ shown }) => shown?.isOpen)?.shown;
+    if (open !== undefined && !failed && replies.length > 1) await this.#compare(open);
     const nowMs = this.#reader.now();
     this.#failingSinceMs = failed?.status ? (this.#failingSinceMs ?? nowMs) : undefined;
     const isGivenUp = nowMs - (this.#failingSinceMs ?? nowMs) > this.#patienceMs;
     return failed === undefined || isGivenUp ? undefined : (failed.error ?? "no reply");
   }
 
-  async #ask(inquiry: Inquiry, via: HttpSender, last: Write): Promise<ReadAnswer> {
+  /** If one read shows a write without an acknowledgement, all must. */
+  async #compare(open: Write): Promise<void> {
+    const { inquiries } = this;
+    const patienceMs = inquiries.some(({ habits }) => habits.isLagging) ? this.#reader.lagMs : 0;
+    await askAll(inquiries, () => [open]);
+    await awaitShown({ reader: this.#reader, inquiries, patienceMs }, [open]);
+    for (const inquiry of inquiries)
+      if (inquiry.last !== null && !inquiries.every((it) => it.shows(open)))
+        this.#keepQuote(inquiry, open, quote(inquiry.last, this.#reader));
+  }
+
+  async #ask(inquiry: Inquiry, via: HttpSender, last: Write): ReturnType<Inquiry["askLatest"]> {
     const reader = this.#reader;
     const { description, habits } = inquiry;
     // A write of Faultline's own, as in the test of a login, is newer than the last one.
@@ -129,22 +152,24 @@ export class Turns {
       ({ answer, shown } = await ask());
       habits.isLagging ||= shown !== undefined;
     }
-    if (shown !== undefined && shown !== last) this.#seen.add(shown.id);
-    if (isKnownWrong) return answer;
+    if (shown !== undefined && shown !== last) this.#replaceable.add(shown.id);
+    if (isKnownWrong) return { answer, shown };
     const isGone = shown === undefined && !isFailing(answer);
     for (const { id } of isGone ? this.#undoneBy(inquiry) : [last]) inquiry.answers.set(id, answer);
     const isWrong =
       answer.status !== null && this.#comparisons.get(inquiry)?.findingOf(answer).fate !== "whole";
     if (!isWrong) this.#keepQuote(inquiry, last, undefined);
     else if (inquiry.last !== null) this.#keepQuote(inquiry, last, quote(inquiry.last, reader));
-    return answer;
+    return { answer, shown };
   }
 
   /** The acknowledged writes after the one that the last reply shows, or all if it shows none. */
   #undoneBy({ last }: Inquiry): readonly Write[] {
     const { acknowledged } = this.#writer;
     const ids = idsIn(last?.reply?.body ?? "");
-    return acknowledged.slice(acknowledged.findLastIndex(({ id }) => ids.includes(id)) + 1);
+    const shownId = Math.max(0, ...ids);
+    const later = acknowledged.findLastIndex(({ id }) => id <= shownId) + 1;
+    return acknowledged.slice(Math.min(later, acknowledged.length - 1));
   }
 
   #keepQuote({ read }: Inquiry, { id }: Write, quoted: QuotedExchange | undefined): void {

@@ -24,7 +24,7 @@ const EXAMPLES =
   "Write # @allow loss 30s, # @allow duplicates or # @allow partial. Each may end with tables or totals.";
 /** A time may have a space before its unit. A name that starts with a digit needs quotes. */
 const FORM =
-  /^(?:(duplicates|partial)|loss(?:\s*([-+]?[\d.]\S*(?:\s+(?:ms|s|m|min|h)\b)?))?)(?=\s|$)(.*)/i;
+  /^(?:(duplicates|partial)|loss(?:\s*([\d.]+\s+(?:ms|s|m|min|h)\b|[-+]?[\d.]\S*))?)(?=\s|$)(.*)/i;
 const NAME = /"(?:[^"\\]|\\.)*"|(?:[^\s,"[]|\[[^\]]*\]?)+|"/g;
 
 export function allowLinesOf({ directives }: Block): readonly Line[] {

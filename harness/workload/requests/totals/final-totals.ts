@@ -5,6 +5,7 @@
 import {
   batchesOf,
   CONTROLS_NEEDED,
+  startGainsOf,
   type Total,
   totalsOf,
   variantsOf,
@@ -44,6 +45,9 @@ export interface FinalSetting {
   readonly onProgress: (line: string) => void;
   readonly onWait: (leftMs: number, what: string) => void;
 }
+
+/** How often the totals are counted within a batch, to see one fall. */
+const PARTS = 8;
 
 /** How many writes the totals are away from the rule. */
 function distanceOf({ checked, sent, agreed }: Findings): number {
@@ -89,6 +93,8 @@ export class FinalTotals {
     const reader = this.#reader;
     const { drainMs, lastFaultMs, proof } = this.#setting;
     this.#take(await this.#counter.snapshot());
+    // The read-back's own writes are no sign of a total that gets worse.
+    this.#best &&= { ...this.#best, distance: distanceOf(this.#findings) };
     await this.#learnLateSteps();
     // The last of the new writes may still be on their way.
     const earliestMs = reader.now() + (proof.lagMs === 0 ? 0 : reader.lagMs);
@@ -204,16 +210,23 @@ export class FinalTotals {
   async #sampleBatches(): Promise<void> {
     const reader = this.#reader;
     const findings = this.#findings;
-    const needed = Math.ceil((EXPECTED_BY_CHANCE * findings.sent) / distanceOf(findings));
-    const size = Math.max(needed, 2 * secondBatchOf(reader));
+    const needed = Math.ceil(
+      (EXPECTED_BY_CHANCE * findings.sent) / Math.max(1, distanceOf(findings)),
+    );
+    // A table that is pruned falls again within as many writes as the run has sent.
+    const isShort = findings.checked.some((finding) => finding.isShort);
+    const size = Math.max(needed, 2 * secondBatchOf(reader), isShort ? findings.sent : 0);
+    const parts = isShort ? PARTS : 1;
     const isHalfShown = (total: Total, _: number, all: readonly Total[]): boolean =>
-      [variantsOf(total, total.step ?? 1), withLeftovers(total, all, batchesOf)].some(
-        ({ length }) => length > 0 && length < CONTROLS_NEEDED,
-      );
+      variantsOf(total, total.step ?? 1).length > 0 ||
+      withLeftovers(total, all, batchesOf).length === CONTROLS_NEEDED - 1;
     for (let batch = 0; batch <= CONTROLS_NEEDED; batch += 1) {
-      const forMs = Math.max(this.#setting.loadMs, restLimitMsOf(reader));
-      await writeTogether(reader, size, reader.now() + forMs);
-      this.#controls.push(["sent", await this.#counter.snapshot()]);
+      const untilMs = reader.now() + Math.max(this.#setting.loadMs, restLimitMsOf(reader));
+      for (let part = 0; part < parts && reader.now() < untilMs; part += 1) {
+        // Parts of one size could each end just as full as they began.
+        await writeTogether(reader, Math.ceil(size / parts) + part, untilMs);
+        this.#controls.push(["sent", await this.#counter.snapshot()]);
+      }
       await this.#countAfter("writes", Math.max(reader.lagMs, QUIET_MS));
       const proportional = this.#totals.filter(({ step }) => step !== undefined);
       if (isSettled(this.#findings) || !proportional.some(isHalfShown)) return;
@@ -224,7 +237,10 @@ export class FinalTotals {
   async #watchIdle(hasWorsened: boolean): Promise<void> {
     const reader = this.#reader;
     const { loadMs, drainMs } = this.#setting;
-    const forMs = hasWorsened ? loadMs + drainMs + restLimitMsOf(reader) : reader.lagMs;
+    // Rows that new writes lack may only be late.
+    const isStalled = this.#findings.checked.some((it) => it.isShort && it.isStalled);
+    const usualMs = isStalled ? Math.max(drainMs, reader.lagMs) : reader.lagMs;
+    const forMs = hasWorsened ? loadMs + drainMs + restLimitMsOf(reader) : usualMs;
     const untilMs = reader.now() + forMs;
     let last = this.#controls.at(-1)?.[1] ?? this.#end;
     const isExplained = (): boolean =>
@@ -248,13 +264,21 @@ export class FinalTotals {
       if (!(await repeatFault?.())) return;
       // Only a reply shows that the application has started.
       await writeSome({ ...reader, lagMs: Math.max(readyMs, reader.lagMs) }, 1);
+      const hasGained = (snapshot: Snapshot): boolean =>
+        totalsOf(this.#recordedWith([["fault", snapshot]]), this.#counter.reads).some(
+          (total) => total.step && (startGainsOf(total).at(-1) ?? 0) > 0,
+        );
+      const untilMs = reader.now() + reader.lagMs;
+      await this.#counter.awaitRest({ quietMs: reader.lagMs, untilMs, isDone: hasGained });
       await this.#countAfter("fault", quietMs);
     };
     if (repeatFault !== undefined)
       onProgress("repeating a fault without load, to see what it adds");
     await fault();
     if (distanceOf(this.#findings) >= distance) return;
-    await writeTogether(reader, 2 * secondBatchOf(reader) - 1);
+    const gain = Math.max(...this.#totals.flatMap((it) => (it.step ? startGainsOf(it) : [])));
+    const untilMs = reader.now() + restLimitMsOf(reader);
+    await writeTogether(reader, Math.ceil(2 * gain) + secondBatchOf(reader), untilMs);
     await this.#countAfter("writes", quietMs);
     await fault();
   }

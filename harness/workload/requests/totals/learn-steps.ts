@@ -9,6 +9,7 @@ import { signed, typedName } from "../../../check/totals/wording.ts";
 import type { RecordedTotals } from "../../../record/totals.ts";
 import { nextId } from "../ids.ts";
 import { refusal } from "../proof/transcript.ts";
+import { BURST } from "../proof/whole-writes.ts";
 import { IN_FLIGHT, LAG_MS, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
 import { type Counter, failedIn, keyOf, type Rest, type Snapshot } from "./counter.ts";
 import { type Entry, NO_TOTALS, onlyChanged, withEntries } from "./tallies.ts";
@@ -17,6 +18,9 @@ import { type Entry, NO_TOTALS, onlyChanged, withEntries } from "./tallies.ts";
 export const QUIET_MS = 2_500;
 /** The first batch goes one write at a time. The second is larger, and goes as the load does. */
 export const FIRST_BATCH = 3;
+
+/** The second batch ends after this long. */
+const BURST_MS = 1_000;
 
 export function secondBatchOf({ rate, isEmulated }: Reader): number {
   return isEmulated === true || rate < IN_FLIGHT ? FIRST_BATCH + 1 : IN_FLIGHT;
@@ -98,8 +102,10 @@ export class StepProof {
       await application.submit(via, application.begin(nextId()), requests);
       await count("cut");
     }
-    const size = secondBatchOf(reader);
-    const { acknowledged } = await writeTogether(reader, size);
+    // The more writes are exact now, the less a fault's lasting damage can pass for chance.
+    const isLarge = quietMs === 0 && reader.isEmulated !== true;
+    const size = Math.max(secondBatchOf(reader), isLarge ? Math.min(BURST, 2 * reader.rate) : 0);
+    const { acknowledged } = await writeTogether(reader, Math.ceil(size), reader.now() + BURST_MS);
     // An application may refuse most writes that come at once.
     await writeSome(reader, FIRST_BATCH + 1 - acknowledged.length);
     let last = await count("writes", QUIET_MS);
@@ -139,7 +145,8 @@ export class StepProof {
       const batches = only("writes", own.find(({ name }) => name === uneven)?.proof ?? []);
       const seen = batches.map((it) => `${signed(it.growth)} for ${it.acknowledged} writes`);
       const why = `${read.at}: writes do not move ${uneven} by the same step (${seen.join(", then ") || "it does not change"})`;
-      const hint = "Let each write change it by one fixed amount, and let nothing else change it.";
+      const hint =
+        "Let each write change it by one fixed amount, and let nothing else change it. The reply must not come from a cache.";
       throw refusal(reader, why, [exchange], hint);
     }
     if (read.totals === "rows" && numbers.size === 0) {

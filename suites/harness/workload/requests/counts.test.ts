@@ -11,6 +11,7 @@ await t.test("a correct application passes, and the proof prints its steps", asy
   store.tick = () => store.tables.set("sessions", Math.ceil(store.ids.size / 10));
   const load = await counting(t, store);
   store.interrupt({});
+  store.interrupt({});
   store.interrupt({ orders: 1, lines: 2 });
   await load.crash();
   const result = await load.judge();
@@ -19,7 +20,8 @@ await t.test("a correct application passes, and the proof prints its steps", asy
     result.durability,
     /^pass: none of \d+ acknowledged writes missing from lines and orders/,
   );
-  t.match(result.durability, "a total alone could miss 1 lost write");
+  t.match(result.durability, "a total alone could miss up to 2 lost writes");
+  t.match(result.duplicates, "a total alone could take up to 1 copy");
   t.match(result.durability, "not checked: sessions (not in proportion to the writes)");
   t.match(result.atomicity, /^pass: none half done: lines and orders have \d+ writes$/);
   t.match(result.duplicates, /^pass: no more than the \d+ writes sent/);
@@ -163,95 +165,6 @@ await t.test(
     }
   },
 );
-
-await t.test("a worker's rows are checked, however late they come", async (t) => {
-  for (const everyMs of [2_000, 6_000, 20_000])
-    for (const isDropped of [false, true]) {
-      const store = new Store({ orders: 1, outbox: 1 });
-      const { write } = store;
-      store.write = (id) => {
-        store.addAt(everyMs * (Math.floor(store.nowMs() / everyMs) + 1), { outbox: -1, mails: 1 });
-        return write(id);
-      };
-      const load = await counting(t, store);
-      load.pass(everyMs);
-      await load.write(2);
-      if (isDropped) store.dropJobs(1);
-      await load.crash();
-      const { durability, stories } = await load.judge();
-      const name = `every ${everyMs} ms, ${isDropped ? "with" : "without"} a lost job`;
-      t.match(
-        durability,
-        isDropped
-          ? /^fail: at least 1 .*: mails has/
-          : /^pass: .* from (mails and orders|orders and mails)/,
-        name,
-      );
-      t.equal(stories.length, Number(isDropped), name);
-    }
-});
-
-await t.test("a worker that a fault has stopped fails", async (t) => {
-  const store = new Store({ orders: 1, mails: 1 });
-  const load = await counting(t, store);
-  store.restart = () => {
-    store.write = () => (store.add({ orders: 1 }), [201]);
-  };
-  await load.crash();
-  t.match(await load.judge(), {
-    durability: /^fail: new writes no longer appear/,
-    code: "writes-stalled",
-  });
-});
-
-await t.test("what also happens without a fault is not blamed", async (t) => {
-  const ticks: Record<string, (store: Store, seen: { rows: number[]; atMs: number }) => void> = {
-    "a size limit": (store) => store.tables.set("log", Math.min(16, store.ids.size)),
-    "a rare further row": (store) => store.tables.set("log", Math.floor(store.ids.size * 1.04)),
-    "a timer": (store) =>
-      store.tables.set("log", store.ids.size + Math.floor(store.nowMs() / 7_000)),
-    "rows that expire": (store, { rows }) => {
-      while (rows.length < store.ids.size) rows.push(store.nowMs());
-      store.tables.set("log", rows.filter((atMs) => store.nowMs() < atMs + 7_000).length);
-    },
-  };
-  for (const [name, tick] of Object.entries(ticks)) {
-    const store = new Store({ orders: 1 });
-    const seen = { rows: [], atMs: 0 };
-    store.tick = () => tick(store, seen);
-    const load = await counting(t, store);
-    await load.crash();
-    const { durability, stories } = await load.judge();
-    t.match(load.purposes[0], "log +1", name);
-    t.match(durability, /^pass: .*; not checked: log/, name);
-    t.same(stories, [], name);
-  }
-});
-
-await t.test("files that refusals leave are not blamed, but their loss is", async (t) => {
-  for (const every of [3, 12])
-    for (const lost of [0, 30]) {
-      const store = new Store({ rows: 1, files: 1 });
-      const { write } = store;
-      let count = 0;
-      store.write = (id) => (++count % every === 0 ? (store.add({ files: 1 }), [409]) : write(id));
-      const load = await counting(t, store);
-      store.add({ files: -lost });
-      store.interrupt({ files: 1 });
-      await load.crash();
-      const checks = (await load.judge()).stories.map(({ check }) => check);
-      t.same(checks, lost === 0 ? [] : ["durability"], `every ${every}`);
-    }
-});
-
-await t.test("late copies fail, also if they go on after a short wait", async (t) => {
-  const store = new Store({ orders: 1, invoices: 1 });
-  const load = await counting(t, store, COUNTED, 5_000);
-  for (const inMs of [1_000, 7_000, 12_000, 19_000])
-    store.addAt(store.nowMs() + inMs, { invoices: 1 });
-  await load.crash();
-  t.match((await load.judge()).duplicates, /^fail: .* invoices has/);
-});
 
 await t.test("a cut write of several requests may have added its first steps", async (t) => {
   const text = COUNTED.replace(

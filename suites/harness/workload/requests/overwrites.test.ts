@@ -84,6 +84,34 @@ await t.test("an allowed loss covers a value that goes back a little, and no res
   }
 });
 
+await t.test("a retry that is answered from its key may leave the later value", async (t) => {
+  const { state, load } = await settings(t, FILE.replace("PATCH", "# @retry\nPATCH"));
+  const stored = (title: string): Reply => (state.titles.push(title), [200]);
+  state.next = [(title) => (stored(title), [409]), stored, () => [200]];
+  await Promise.all([load.write(1), load.write(1)]);
+  t.match((await load.judge()).durability, /^pass/);
+  t.same(state.next, []);
+});
+
+await t.test("two reads must show the same write", async (t) => {
+  for (const isTorn of [false, true]) {
+    const values = { a: "", b: "", isCrashing: false };
+    const shop = shopWith(({ line, body }) => {
+      if (line.startsWith("GET")) return [200, line.endsWith("a") ? values.a : values.b];
+      values.a = body;
+      if (!(values.isCrashing && isTorn)) values.b = body;
+      return values.isCrashing ? null : [200];
+    });
+    const text = `${FILE.replace("GET http://cluster/settings", "GET http://cluster/a")}\n### read-b\nGET http://cluster/b\n`;
+    const load = await proved(t, shop, text, { skipsPauses: true });
+    for (values.isCrashing of [false, true, false]) await load.write(1);
+    t.same(
+      (await load.judge()).stories.map(({ check }) => check),
+      isTorn ? ["atomicity"] : [],
+    );
+  }
+});
+
 await t.test("the rest of the reply must be whole", async (t) => {
   for (const text of [FILE, FILE.replace("GET", '# @expect $.owner == "ann"\nGET')]) {
     const { state, load } = await settings(t, text);

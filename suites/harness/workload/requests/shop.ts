@@ -76,6 +76,7 @@ interface Setting {
   /** Null for the product's default. */
   readonly drainMs?: number | null;
   readonly readyMs?: number;
+  readonly probePeriodMs?: number;
   readonly earlierSetup?: SetupRecord;
   readonly precedesRestart?: boolean;
   /** Stands for a fresh copy of the system. */
@@ -149,9 +150,9 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const { precedesRestart = false } = setting;
+  const { precedesRestart = false, probePeriodMs = 1_000 } = setting;
   const own = { options, earlierSetup, precedesRestart, warmsEmulator: emulatedMs !== undefined };
-  const load = new RequestLoad(file, { clock, target, recorder, probePeriodMs: 1_000, ...own });
+  const load = new RequestLoad(file, { clock, target, recorder, probePeriodMs, ...own });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());

@@ -19,6 +19,8 @@ export class Store {
   /** What a start does. */
   restart = (): void => undefined;
   repeatedFaults = 0;
+  /** The default rate gives the proof a large batch, and this one a small one. */
+  probePeriodMs = 1_000;
 
   constructor(rows: Record<string, number> = { orders: 1, lines: 2 }) {
     this.write = (id) => {
@@ -87,7 +89,8 @@ export async function counting(
   const onSkip = (ms: number) => {
     skippedMs += ms;
   };
-  const setting = { services, repeatFault, drainMs, skipsPauses: true, onSkip };
+  const { probePeriodMs } = store;
+  const setting = { services, repeatFault, drainMs, skipsPauses: true, onSkip, probePeriodMs };
   const load = await proved(t, shop, text, setting);
   const provedMs = skippedMs;
   const pass = (ms: number) => {

@@ -88,6 +88,26 @@ await t.test("each run starts from its own count, also in another process", asyn
   }
 });
 
+await t.test("a cent counts, whatever the step and the balance", async (t) => {
+  for (const [step, start] of [
+    [500, 0],
+    [-0.01, 1e9],
+  ] as const)
+    for (const cent of [0, 0.01]) {
+      const { state, shop } = wallet(step);
+      state.balance = start;
+      const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
+      await load.write(3);
+      state.balance += cent;
+      const { durability, stories } = await load.judge();
+      t.same(
+        [stories.length, durability.startsWith("unknown")],
+        [Math.ceil(cent), false],
+        `${step}`,
+      );
+    }
+});
+
 await t.test("a total that can no longer be read fails", async (t) => {
   const { state, shop } = wallet();
   const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
