@@ -13,10 +13,10 @@ import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { commonestFirst, partitionPoint } from "../shared/stats.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
-import { durabilityOfTotals, joined, lostIn } from "../totals/results.ts";
-import { runTotalsOf } from "../totals/run-totals.ts";
 import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
 import { type AcknowledgedWrite, checkWrites, unansweredIn } from "./read-back.ts";
+import { runTotalsOf } from "./run-totals.ts";
+import { durabilityOfTotals, joined, lostIn } from "./totals.ts";
 
 export interface DurabilityFigures {
   readonly check: CheckResult;

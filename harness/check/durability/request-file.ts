@@ -5,15 +5,6 @@ import { isUnanswered } from "../requests/readings.ts";
 import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
-import {
-  atomicityOfTotals,
-  duplicatesOfTotals,
-  exactOf,
-  halfDoneBy,
-  joined,
-  readsOfTotals,
-} from "../totals/results.ts";
-import { runTotalsOf } from "../totals/run-totals.ts";
 import { notJudged } from "../verdict.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
 import { type Case, casesOf } from "./cases.ts";
@@ -22,6 +13,15 @@ import { checkDuplicates, describeWatch } from "./duplicates.ts";
 import { faultSpansOf } from "./interrupted.ts";
 import { checkReads } from "./reads.ts";
 import { checkRetries, takesWrites } from "./retries.ts";
+import { runTotalsOf } from "./run-totals.ts";
+import {
+  atomicityOfTotals,
+  duplicatesOfTotals,
+  exactOf,
+  halfDoneBy,
+  joined,
+  readsOfTotals,
+} from "./totals.ts";
 
 /** Empty unless the reads show some, or show that there are none. */
 export function halfDoneIn(

@@ -8,7 +8,7 @@
  * is what "whole" means.
  */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import { countsOf } from "../shared/stats.ts";
+import { CHANCE_MIN, countsOf } from "../shared/stats.ts";
 import {
   echoOf,
   isNotFound,
@@ -46,9 +46,6 @@ export interface Finding {
   /** The damage. Empty if the reply only breaks an `@expect`. */
   readonly damage: readonly Difference[];
 }
-
-/** A variant of new writes is blamed on a fault if the proof would miss it less often than this. */
-export const CHANCE_MIN = 0.01;
 
 export class Comparison {
   readonly read: ReadDescription;

@@ -8,7 +8,7 @@ import type { RecordedTotals } from "../../record/totals.ts";
 import type { Micros } from "../../record/types.ts";
 import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
-import { findingsOf, isSettled, type LoadWrite } from "../totals/findings.ts";
+import { findingsOf, isSettled, type LoadWrite, type Span } from "../totals/findings.ts";
 import type { Comparison, Fate } from "./comparison.ts";
 import { FinalRead, fateOf, patternOf, type Reading } from "./readings.ts";
 
@@ -72,13 +72,25 @@ export function readsOf(operations: readonly Operation[]): readonly ReadDescript
   return tableOf(operations)?.comparisons.map(({ read }) => read) ?? [];
 }
 
+/** How often a write is stored whole. One that counts as absent may still have a part stored. */
+export function storedOf(
+  { isAcknowledged, isCut }: Pick<LoadWrite, "isAcknowledged" | "isCut">,
+  readings: readonly Reading[],
+): Span {
+  const fate = isCut ? "cut" : fateOf(readings, isAcknowledged);
+  if (fate === "cut") return { least: 0, most: 0 };
+  if (fate === "doubled") return { least: 1, most: Number.POSITIVE_INFINITY };
+  const hasRemains = readings.some(({ answer }) => answer.isUndone);
+  if (fate === "absent") return { least: 0, most: hasRemains ? 1 : 0 };
+  return { least: fate === "acknowledged" || fate === "whole" ? 1 : 0, most: 1 };
+}
+
 /** A write as the rule for totals takes it. */
 export function loadWriteOf(write: TracedWrite, ageMs?: number): LoadWrite {
-  const { isAcknowledged, isRetried, attempts, readings, isLikeRefusal } = write;
+  const { isAcknowledged, isRetried, attempts, readings } = write;
   const isCut = attempts.every(({ details }) => details?.isCut);
-  const fate = readings.length === 0 ? fateOf(readings, isAcknowledged) : write.fate;
-  const hasRemains = isLikeRefusal || readings.some(({ answer }) => answer.isUndone);
-  return { isAcknowledged, isRetried, isCut, fate, hasRemains, ageMs };
+  const stored = storedOf({ isAcknowledged, isCut }, readings);
+  return { isAcknowledged, isRetried, isCut, stored, ageMs };
 }
 
 /** The totals decide the writes that no read follows, if they have all of those or none. */

@@ -2,12 +2,12 @@
 import type { ReadDescription, TotalAllowance } from "../../record/request-details.ts";
 import type { Story, StoryRead } from "../../record/story.ts";
 import { formatDuration } from "../../support/input/duration.ts";
+import type { RunTotals } from "../durability/run-totals.ts";
+import { describeDisagreement } from "../durability/totals.ts";
 import type { FilesFinding } from "../native/lost-files.ts";
 import { WRITE_BACK_MS } from "../requests/allowances.ts";
 import { counted, grouped } from "../shared/wording.ts";
 import { type Finding, isEmpty } from "../totals/findings.ts";
-import { describeDisagreement } from "../totals/results.ts";
-import type { RunTotals } from "../totals/run-totals.ts";
 import { describeAmounts, describeSteps, labelOf, signed, typedName } from "../totals/wording.ts";
 
 interface Told extends Pick<Story, "check" | "title" | "remedy"> {

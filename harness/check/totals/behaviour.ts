@@ -4,7 +4,7 @@
  */
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { RecordedTotal, RecordedTotals } from "../../record/totals.ts";
-import { CHANCE_MIN } from "../requests/comparison.ts";
+import { CHANCE_MIN } from "../shared/stats.ts";
 import {
   deviationOf,
   only,

@@ -5,7 +5,6 @@
  */
 import type { TotalAllowance } from "../../record/request-details.ts";
 import type { RecordedTotals } from "../../record/totals.ts";
-import type { Fate } from "../requests/comparison.ts";
 import { type Behaviour, behaviourOf, type Total, type TotalsRead, totalsOf } from "./behaviour.ts";
 import { only, writesIn } from "./periods.ts";
 
@@ -15,10 +14,8 @@ export interface LoadWrite {
   /** Its last request has not reached the application. */
   readonly isCut: boolean;
   readonly isRetried: boolean;
-  /** By the reads that follow single writes. */
-  readonly fate: Fate;
-  /** It counts as absent, although a part of it is stored. */
-  readonly hasRemains: boolean;
+  /** How often it is stored whole, by its reply and by the reads that follow single writes. */
+  readonly stored: Span;
   /** At the fault that hit it. Undefined if there was none, or that is not known. */
   readonly ageMs: number | undefined;
 }
@@ -86,14 +83,6 @@ export function allowancesOf({ name, source }: Total): readonly TotalAllowance[]
   return [...ofRead, ...totals.filter((allowance) => allowance.name === name)];
 }
 
-function spanByReads({ isAcknowledged, isCut, fate, hasRemains }: LoadWrite): Span {
-  if (isCut || fate === "cut") return { least: 0, most: 0 };
-  if (fate === "doubled") return { least: 1, most: Number.POSITIVE_INFINITY };
-  if (fate === "absent") return { least: 0, most: hasRemains ? 1 : 0 };
-  const isWhole = fate === (isAcknowledged ? "acknowledged" : "whole");
-  return { least: isWhole ? 1 : 0, most: 1 };
-}
-
 interface Run extends Pick<Findings, "acknowledged" | "sent"> {
   readonly unacknowledged: number;
   readonly load: readonly LoadWrite[];
@@ -112,7 +101,7 @@ export function findingsOf(
   const sent = ownAcknowledged + ownOpen + load.filter((it) => !it.isCut).length;
   const cut = ownCut + load.filter((it) => it.isCut).length;
   const run = { acknowledged, sent, unacknowledged: sent - acknowledged + cut, load };
-  const spans = load.map(spanByReads);
+  const spans = load.map(({ stored }) => stored);
   const byReads = {
     least: spans.reduce((sum, { least }) => sum + least, ownAcknowledged),
     most: spans.reduce((sum, { most }) => sum + most, ownAcknowledged + ownOpen),

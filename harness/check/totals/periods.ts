@@ -80,3 +80,11 @@ export function stepOf(batches: readonly Period[], isOfRows: boolean): number | 
     .filter((step) => !isOfRows || Number.isInteger(step))
     .find((step) => others.every((batch) => deviationOf(batch, step) === 0));
 }
+
+/** Leaves out the tables that have never changed, which may be hundreds. */
+export function onlyChanged(recorded: RecordedTotals): RecordedTotals {
+  const totals = recorded.totals.filter(
+    ({ values }) => new Set(values.filter((value) => value !== null)).size > 1,
+  );
+  return { ...recorded, totals };
+}

@@ -4,12 +4,12 @@ import { allowedLossMsOf } from "../../../check/requests/allowances.ts";
 import { mentionsIn, USUAL_STATUS } from "../../../check/requests/answers.ts";
 import type { Comparison } from "../../../check/requests/comparison.ts";
 import { type TotalsRead, totalsOf } from "../../../check/totals/behaviour.ts";
+import { onlyChanged } from "../../../check/totals/periods.ts";
 import { describeSteps, namesOf } from "../../../check/totals/wording.ts";
 import type { RecordedTotals } from "../../../record/totals.ts";
 import { formatDuration } from "../../../support/input/duration.ts";
 import type { Application } from "../sending/application.ts";
 import type { Reader } from "../sending/reader.ts";
-import { onlyChanged } from "../totals/tallies.ts";
 import { refusal } from "./transcript.ts";
 
 const LIST = new Intl.ListFormat("en-GB");

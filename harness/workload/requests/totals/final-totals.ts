@@ -18,14 +18,14 @@ import {
   isSettled,
   type LoadWrite,
 } from "../../../check/totals/findings.ts";
-import { deviationOf } from "../../../check/totals/periods.ts";
+import { deviationOf, onlyChanged } from "../../../check/totals/periods.ts";
 import type { RecordedTotals } from "../../../record/totals.ts";
 import { EXPECTED_BY_CHANCE } from "../read-back/variants.ts";
 import { DRAIN_MS, DRAINS_MAX } from "../sending/drain.ts";
 import { type Reader, writeSome, writeTogether } from "../sending/reader.ts";
 import { type Counter, failedIn, keyOf, movedBetween, type Snapshot } from "./counter.ts";
 import { FIRST_BATCH, QUIET_MS, restLimitMsOf, secondBatchOf } from "./learn-steps.ts";
-import { type Entry, onlyChanged, withEntries } from "./tallies.ts";
+import { type Entry, withEntries } from "./tallies.ts";
 
 export interface FinalSetting {
   readonly reader: Reader;

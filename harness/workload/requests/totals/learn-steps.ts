@@ -4,7 +4,7 @@
  * there are any, it starts again, and lets the totals rest before each count.
  */
 import { type Total, totalsOf } from "../../../check/totals/behaviour.ts";
-import { only } from "../../../check/totals/periods.ts";
+import { only, onlyChanged } from "../../../check/totals/periods.ts";
 import { signed, typedName } from "../../../check/totals/wording.ts";
 import type { RecordedTotals } from "../../../record/totals.ts";
 import { nextId } from "../ids.ts";
@@ -12,7 +12,7 @@ import { refusal } from "../proof/transcript.ts";
 import { BURST } from "../proof/whole-writes.ts";
 import { IN_FLIGHT, LAG_MS, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
 import { type Counter, failedIn, keyOf, type Rest, type Snapshot } from "./counter.ts";
-import { type Entry, NO_TOTALS, onlyChanged, withEntries } from "./tallies.ts";
+import { type Entry, NO_TOTALS, withEntries } from "./tallies.ts";
 
 /** Totals that have not moved for this long are at rest. The read-back learns of slower workers. */
 export const QUIET_MS = 2_500;

@@ -1,5 +1,5 @@
 /** The totals of one load, from their proof to their record. load.ts calls it at each stage. */
-import { fateOf } from "../../../check/requests/readings.ts";
+import { storedOf } from "../../../check/requests/writes.ts";
 import type { LoadWrite } from "../../../check/totals/findings.ts";
 import type { ReadBack } from "../read-back/final-reads.ts";
 import { quote } from "../sending/quotes.ts";
@@ -69,13 +69,6 @@ export class LoadTotals {
 /** The client does not know the faults, so it waits for a write of any age. */
 export function asLoadWrite(write: Write, done: ReadBack): LoadWrite {
   const { isOpen = false, isCut = false, isRetried = false } = write;
-  const readings = done.readingsOf(write);
-  return {
-    isAcknowledged: !isOpen,
-    isCut,
-    isRetried,
-    fate: fateOf(readings, !isOpen),
-    hasRemains: readings.some(({ answer }) => answer.isUndone),
-    ageMs: undefined,
-  };
+  const state = { isAcknowledged: !isOpen, isCut };
+  return { ...state, isRetried, stored: storedOf(state, done.readingsOf(write)), ageMs: undefined };
 }

@@ -48,11 +48,3 @@ export function withEntries(earlier: RecordedTotals, entries: readonly Entry[]):
   });
   return { ...earlier, tallies: [...earlier.tallies, ...tallies], totals };
 }
-
-/** Leaves out the tables that have never changed, which may be hundreds. */
-export function onlyChanged(recorded: RecordedTotals): RecordedTotals {
-  const totals = recorded.totals.filter(
-    ({ values }) => new Set(values.filter((value) => value !== null)).size > 1,
-  );
-  return { ...recorded, totals };
-}

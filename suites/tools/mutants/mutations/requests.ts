@@ -54,7 +54,7 @@ const EDITS: readonly (readonly [string, string, string, string, string])[] = [
   ],
   [
     "a table that a fault has stopped may be full",
-    "totals/run-totals.ts",
+    "durability/run-totals.ts",
     "least <= writes && writes <= most",
     "most < least",
     "counts",

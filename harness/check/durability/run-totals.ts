@@ -2,11 +2,11 @@
 import type { TotalAllowance } from "../../record/request-details.ts";
 import type { RecordedTotals } from "../../record/totals.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { type FaultSpan, faultSpansOf } from "../durability/interrupted.ts";
-import { endedAtOf, exposureOf, hitFinder } from "../durability/loss-age.ts";
 import { loadWriteOf, type WriteTable } from "../requests/writes.ts";
-import type { Total } from "./behaviour.ts";
-import { type Finding, type Findings, findingsOf, type LoadWrite } from "./findings.ts";
+import type { Total } from "../totals/behaviour.ts";
+import { type Finding, type Findings, findingsOf, type LoadWrite } from "../totals/findings.ts";
+import { type FaultSpan, faultSpansOf } from "./interrupted.ts";
+import { endedAtOf, exposureOf, hitFinder } from "./loss-age.ts";
 
 export interface RunTotals extends Findings {
   readonly recorded: RecordedTotals;

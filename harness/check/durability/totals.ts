@@ -1,10 +1,10 @@
 /** What the totals of a request file say for each check, and how that joins what other reads say. */
 import type { CheckResult } from "../../record/types.ts";
 import { counted, grouped } from "../shared/wording.ts";
+import { allowancesOf, type Finding, isEmpty } from "../totals/findings.ts";
+import { describeAmounts, describeReasons, namesOf, typedName } from "../totals/wording.ts";
 import { notJudged } from "../verdict.ts";
-import { allowancesOf, type Finding, isEmpty } from "./findings.ts";
 import type { RunTotals } from "./run-totals.ts";
-import { describeAmounts, describeReasons, namesOf, typedName } from "./wording.ts";
 
 const WORST_FIRST = ["fail", "unknown", "pass"] as const;
 
