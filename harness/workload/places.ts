@@ -121,7 +121,9 @@ export function keySpacesOf<Target>(
 export function requireOneLoad(
   spaces: readonly (KeySpace<unknown> & { requests?: { isExclusive: boolean } | undefined })[],
 ): void {
-  const vms = spaces.flatMap(({ requests, places }) => (requests?.isExclusive ? [places[0].vm] : []));
+  const vms = spaces.flatMap(({ requests, places }) =>
+    requests?.isExclusive ? [places[0].vm] : [],
+  );
   if (new Set(vms).size === vms.length) return;
   const why = "totals and overwritten values cannot be checked with disjoint keys";
   throw new HarnessError("BAD_SCENARIO", why, { hint: "Set clients.keys to shared." });

@@ -94,7 +94,8 @@ export class FinalTotals {
     const { drainMs, lastFaultMs, proof } = this.#setting;
     this.#take(await this.#counter.snapshot());
     // The read-back's own writes are no sign of a total that gets worse.
-    this.#best &&= { ...this.#best, distance: distanceOf(this.#findings) };
+    if (this.#hasWorsened) this.#best = undefined;
+    this.#take(this.#end);
     await this.#learnLateSteps();
     // The last of the new writes may still be on their way.
     const earliestMs = reader.now() + (proof.lagMs === 0 ? 0 : reader.lagMs);
@@ -238,7 +239,8 @@ export class FinalTotals {
     const reader = this.#reader;
     const { loadMs, drainMs } = this.#setting;
     // Rows that new writes lack may only be late.
-    const isStalled = this.#findings.checked.some((it) => it.isShort && it.isStalled);
+    const short = this.#findings.checked.filter(({ isShort }) => isShort);
+    const isStalled = short.some((finding) => finding.isStalled);
     const usualMs = isStalled ? Math.max(drainMs, reader.lagMs) : reader.lagMs;
     const forMs = hasWorsened ? loadMs + drainMs + restLimitMsOf(reader) : usualMs;
     const untilMs = reader.now() + forMs;
@@ -251,7 +253,20 @@ export class FinalTotals {
       this.#setting.onWait(untilMs - reader.now(), "the new writes' totals");
       last = await this.#counter.next(last, untilMs);
     }
-    this.#controls.push(["idle", last]);
+    const unlockedMs = this.#setting.lastFaultMs + DRAIN_MS;
+    const mayBeLateCopy =
+      isExplained() && last.atMs < unlockedMs && short.length === 0 && !reader.isClosed();
+    if (!mayBeLateCopy) {
+      this.#controls.push(["idle", last]);
+      return;
+    }
+    // Only rows that still come when the locks have expired are a timer's.
+    while (reader.now() < unlockedMs && !reader.isClosed()) {
+      this.#setting.onWait(unlockedMs - reader.now(), "late copies");
+      await reader.pause(Math.ceil(Math.min(QUIET_MS, unlockedMs - reader.now())));
+    }
+    this.#controls.push(["start", await this.#counter.snapshot()]);
+    await this.#watchIdle(true);
   }
 
   /** A second fault, after more writes, tells a start's own rows from work that it repeats. */

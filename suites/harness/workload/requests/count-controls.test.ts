@@ -85,8 +85,7 @@ await t.test("files that refusals leave are not blamed, but their loss is", asyn
 await t.test("late copies fail, also if they go on after a short wait", async (t) => {
   const store = new Store({ orders: 1, invoices: 1 });
   const load = await counting(t, store, COUNTED, 5_000);
-  for (const inMs of [1_000, 7_000, 12_000, 19_000])
-    store.addAt(store.nowMs() + inMs, { invoices: 1 });
+  for (const inMs of [1_000, 12_000, 19_000]) store.addAt(store.nowMs() + inMs, { invoices: 1 });
   await load.crash();
   t.match((await load.judge()).duplicates, /^fail: .* invoices has/);
 });

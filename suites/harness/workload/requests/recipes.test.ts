@@ -77,7 +77,9 @@ const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> =
 };
 
 const recipes = [
-  ...readFileSync("docs/guides/recipes.md", "utf8").matchAll(/^## (.*)\n[^]*?```http\n([^`]*)/gm),
+  ...readFileSync("docs/guides/recipes.md", "utf8").matchAll(
+    /^## (.*)\n[\s\S]*?```http\n([^`]*)/gm,
+  ),
 ];
 t.same(
   recipes.map(([, title]) => title),
