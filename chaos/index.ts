@@ -42,8 +42,15 @@ export type {
   RecordedReadBack,
   ReplyValue,
   RequestDetails,
+  TotalAllowance,
 } from "../harness/record/request-details.ts";
 export type { QuotedExchange, Story, StoryRead } from "../harness/record/story.ts";
+export type {
+  RecordedTotal,
+  RecordedTotals,
+  Tally,
+  WriteCounts,
+} from "../harness/record/totals.ts";
 export type {
   Call as ServiceCall,
   CheckResult,

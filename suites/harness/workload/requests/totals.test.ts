@@ -119,7 +119,10 @@ await t.test("a total that can no longer be read fails", async (t) => {
 await t.test("the proof refuses a moving number without its line, and a wrong line", async (t) => {
   const prove = (lines: string, step = 1) =>
     proved(t, wallet(step).shop, fileWith(lines), { skipsPauses: true });
-  await t.rejects(prove(""), { hint: /Put # @total \$\.balance above the read/ });
+  await t.rejects(prove(""), {
+    message: /has moved/,
+    hint: /Put # @total \$\.balance above the read/,
+  });
   await t.rejects(prove("# @total $.balanse"), /\$\.balanse is no number/);
   await t.rejects(prove(TOTAL, 0), /writes do not move \$\.balance by the same step/);
   await t.resolves(prove(`${TOTAL}\n# @expect $.balance >= 0\n# @allow loss $.balance`));
