@@ -88,10 +88,14 @@ async function linesOnGuest(
     ];
   }
   const { members } = chooseMembers(guest.source, spec.options, levelOf(spec));
-  const outside = application?.containers.all ?? [];
   const nodes = members.map(({ node }) => node);
+  const isOutside = ({ service }: StackNode): boolean =>
+    !members.some(({ name }) => name === service);
+  const outside = application?.project.deployment.nodes.filter(isOutside) ?? [];
   return [
-    ...outside.flatMap(({ node, name }) => linesOn(node, `docker exec -it ${name}`)),
+    ...outside.flatMap((node) =>
+      linesOn(node, `docker exec -it ${project.containerOf(node.name)}`),
+    ),
     ...(await linesOnMembers(deployed, nodes, entrance)),
   ];
 }

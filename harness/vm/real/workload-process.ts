@@ -150,10 +150,10 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       await within(received.drained, spanMs, () => failed(child, "it did not stop its load"));
     },
-    async finish(deadline, onProgress, lastFaultAt = clock.now(), repeatFault = undefined) {
+    async finish(deadline, onProgress, lastFaultAt, repeatFault) {
       received.repeatFault = repeatFault;
       if (onProgress !== undefined) received.onProgress = onProgress;
-      child.stdin.write(`finish ${deadline} ${Math.round(lastFaultAt)}\n`);
+      child.stdin.write(`finish ${deadline} ${Math.round(lastFaultAt ?? clock.now())}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       const late = failed(child, `silent for ${FINISH_GRACE_MS} ms after its deadline`);
       for (let waitMs = spanMs, seen = 0; ; waitMs = FINISH_GRACE_MS, seen = received.heartbeats) {

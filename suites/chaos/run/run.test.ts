@@ -315,6 +315,7 @@ await t.test("manual faults on a failed run's cluster do not alter its verdict",
     { losesWrite: true },
     {
       async keep(rig, left) {
+        if ("guide" in rig) throw new Error("the simulator has no containers");
         before = left.verdict;
         const faults = new HandFaults(rig, { images: [], open: left.faults }, () => undefined);
         t.match(await faults.heal(null), [{ fault: "kill-host", state: "healed" }]);
