@@ -57,7 +57,7 @@ const EDITS: readonly (readonly [string, string, string, string, string])[] = [
     "durability/run-totals.ts",
     "least <= writes && writes <= most",
     "most < least",
-    "counts",
+    "count-controls",
   ],
   [
     "@allow partial accepts an acknowledged write",
