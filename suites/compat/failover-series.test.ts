@@ -33,7 +33,12 @@ for (const [release, name, wanted, shown] of [
     t.hasStrict(results(again), results(stored));
     if ("halfDoneWrites" in stored) t.equal(again.halfDoneWrites, stored.halfDoneWrites);
     const outlines = ({ stories = [] }: VerdictDocument) =>
-      stories.map(({ title, timing, sent, allow }) => ({ title, timing, sent, allow }));
+      stories.map(({ title, timing, sent, allow }) => ({
+        title,
+        timing,
+        sent,
+        ...(allow && { allow }),
+      }));
     t.has(outlines(again), outlines(stored));
   });
 

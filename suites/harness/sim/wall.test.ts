@@ -71,7 +71,7 @@ await t.test("TIME never goes back, over takeovers and migrations", async (t) =>
         behind += 1;
       await until(parts, `${to} runs the VM`, () => rig.peek(to)?.running === true);
       const count = told.length;
-      await until(parts, "answers", () => told.length > count + 20);
+      await until(parts, "answers", () => told.length > count + 100);
       if (how === "die") await rig.start(from);
       await until(parts, `lockstep after "${how}"`, () => isWhole(parts, to));
     }

@@ -89,7 +89,7 @@ WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
   AND CAST(table_schema AS BINARY) NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
 `;
 
-/** The legacy shell cannot read its environment, so the login goes to standard input. */
+/** The `mongo` shell cannot read its environment, so the login goes to standard input. */
 const MONGODB = String.raw`
 count_mongodb() {
   user=$(setting MONGO_INITDB_ROOT_USERNAME) || exit

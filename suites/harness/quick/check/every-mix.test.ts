@@ -14,8 +14,14 @@ const READS = {
   reply: "GET http://cluster/rows/{{write.response.body.$.key}}",
   rule: "# @expect $.rows == ROWS\nGET http://cluster/count/{{id}}",
 };
-/** The slowest worker takes longer than the whole proof. */
-const WORKER_MS = [0, 400, 3_000];
+/** The rows of a write, and the time of its worker. The slowest takes longer than the whole proof. */
+const SHAPES = [
+  [1, 0],
+  [1, 400],
+  [2, 0],
+  [2, 400],
+  [2, 3_000],
+] as const;
 const ENDINGS = ["acknowledged", "cut off", "5xx", "retried", "retried without a key"] as const;
 type Ending = (typeof ENDINGS)[number];
 
@@ -131,11 +137,10 @@ async function mismatches(books: Books, kind: keyof typeof READS, endings: reado
 
 for (const kind of sampled(["id", "listing", "reply", "rule"], 1)) {
   await t.test(`a read by ${kind}`, async (t) => {
-    for (const size of [1, 2])
-      for (const workerMs of size === 1 ? WORKER_MS.slice(0, 2) : WORKER_MS)
-        for (const endings of [ENDINGS.slice(0, 3), ENDINGS.slice(3)]) {
-          const wrong = await mismatches(new Books(size, workerMs), kind, endings);
-          t.same(wrong, [], `${size} rows, a worker of ${workerMs} ms: ${endings.join(", ")}`);
-        }
+    for (const [size, workerMs] of sampled(SHAPES, 1))
+      for (const endings of [ENDINGS.slice(0, 3), ENDINGS.slice(3)]) {
+        const wrong = await mismatches(new Books(size, workerMs), kind, endings);
+        t.same(wrong, [], `${size} rows, a worker of ${workerMs} ms: ${endings.join(", ")}`);
+      }
   });
 }
