@@ -21,10 +21,10 @@ await t.test("an aimed crash finds two commits behind a slow hash", options, asy
   t.equal(status, 1, "exit status", { out, err });
   t.match(checksOf(verdict), { atomicity: /^fail: .*read-password/, durability: /^pass/ });
   const files = ["logins.db-wal in the volume data"];
-  t.has(verdict.failovers?.each[1], {
-    aim: { flush: 1, flushes: 2, isAlone: true, files },
-    writes: { "half-done": 1 },
-  });
+  const aimed = verdict.failovers?.each[1];
+  t.has(aimed, { aim: { flush: 1, flushes: 2, isAlone: true, files } });
+  // A write that timed out behind this outage is listed here too, if the next crash cuts it.
+  t.ok((aimed?.writes["half-done"] ?? 0) >= 1, "the aimed crash leaves its write half done");
   t.match(err, /failover 1 of 4: kill-host.*failover 4 of 4: kill-host/s);
 });
 
