@@ -7,6 +7,7 @@ import type { AdapterNode } from "../../../harness/servers/adapter/adapter.ts";
 import { withNameRelay } from "../../../harness/servers/adapter/devices/name-relay.ts";
 import { scriptOf } from "../../../harness/servers/built-in/postgres/postgres.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { STORE_SCRIPT } from "../../../harness/workload/requests/commands/store-script.ts";
 import type { Isolation } from "../../../node/block/isolation-script.ts";
 import { type SandboxPlan, sandboxCommand } from "../../../node/block/sandbox-script.ts";
 import { line } from "../../../node/block/shell.ts";
@@ -21,6 +22,8 @@ t.setTimeout(300_000);
 const NESTED = /\b(sh|perl)'? '?-(e|c|ec)'? '((?:[^']|'\\'')*)'/g;
 /** In TypeScript: the one or two constants that are passed to a shell. */
 const SCRIPT_NAME = /(?<="-e?c",\s+(?:[A-Z_]+, )?)([A-Z][A-Z_]+)\b/g;
+/** These are made of several constants. */
+const COMPOSED: Record<string, string> = { STORE_SCRIPT };
 
 function findingsOf(program: string, words: readonly string[], input: string): readonly string[] {
   const { failed, stdout, stderr } = execaSync(program, words, { input, reject: false });
@@ -76,7 +79,7 @@ await t.test("script files", NEEDS, async (t) => {
 await t.test("scripts that are constants", NEEDS, async (t) => {
   for (const [path, source] of filesIn(["node", "harness", "chaos"])) {
     for (const [, name = ""] of source.matchAll(SCRIPT_NAME)) {
-      const script = constantIn(source, name);
+      const script = COMPOSED[name] ?? constantIn(source, name);
       const stopsAtErrors = source.includes(`"-ec", ${name}`) ? "set -e\n" : "";
       t.same(script && checkShell(stopsAtErrors + script), [], `${name} in ${path}`);
     }
