@@ -99,8 +99,14 @@ export async function testMysql(t: Test, folder: string, client: string): Promis
   const all = { ...oddCounts(), "shop.orders": 3, "o`ther.orders": 0 };
   t.strictSame(await counter({ MYSQL_ROOT_PASSWORD: PASSWORD, MYSQL_HOST: "db" })(), all);
   t.strictSame(await counter({ MARIADB_ROOT_PASSWORD_FILE: join(folder, "secret") })(), all);
-  const ofUser = { MYSQL_RANDOM_ROOT_PASSWORD: "1", MYSQL_USER: "app", MYSQL_PASSWORD: PASSWORD };
-  t.strictSame(await counter(ofUser)(), { ...oddCounts(), orders: 3 });
+  const ofUser = { MYSQL_USER: "app", MYSQL_PASSWORD: PASSWORD };
+  const own = { ...oddCounts(), orders: 3 };
+  t.strictSame(await counter({ ...ofUser, MYSQL_RANDOM_ROOT_PASSWORD: "1" })(), own);
+  t.strictSame(await counter(ofUser)(), own, "the environment has only the user's login");
+  const psql = join(folder, "psql");
+  writeFileSync(psql, "#!/bin/sh\necho no server >&2; exit 2", { mode: 0o755 });
+  const withBoth = counterOf(folder, [psql, client], { ...socket, ...ofUser });
+  t.strictSame(await withBoth(), own, "the image also has the client of another store");
   const refused = await counter({ MYSQL_ROOT_PASSWORD: "swordfish" })();
   t.match(refused, { error: /^cannot count the rows of db \(exit status 1\): .*Access denied/ });
   t.notMatch(refused, { error: /swordfish/ });

@@ -58,12 +58,14 @@ WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
 COMMIT;
 `;
 
-/** If root's password is random or only a hash, the application's user counts its own database. */
+/** If the environment does not give root's password, the application's user counts its database. */
 const MYSQL = String.raw`
 count_mysql() {
   user=root
   MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD) || exit
   unknown=$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH)
+  is_open=$(setting MARIADB_ALLOW_EMPTY_ROOT_PASSWORD MYSQL_ALLOW_EMPTY_PASSWORD)
+  [ -n "$MYSQL_PWD$unknown$is_open" ] || unknown=$(setting MARIADB_USER MYSQL_USER)
   if [ -n "$unknown" ]; then
     user=$(setting MARIADB_USER MYSQL_USER) || exit
     MYSQL_PWD=$(setting MARIADB_PASSWORD MYSQL_PASSWORD) || exit
@@ -138,14 +140,20 @@ for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databa
 }
 `;
 
+/** An image may have the clients of other stores too, so the one whose server answers counts. */
 export const STORE_SCRIPT = `${SETTINGS}${POSTGRES}${MYSQL}${MONGODB}
-if has psql; then count_postgres
-elif has mariadb; then count_mysql mariadb
-elif has mysql; then count_mysql mysql
-elif has mongosh; then count_mongodb mongosh
-elif has mongo; then count_mongodb mongo
-else exit ${NO_CLIENT}
-fi
+status=${NO_CLIENT}
+messages=
+ask() {
+  if counts=$("$@"); then printf %s "$counts"; exit; else status=$?; fi
+  messages="$messages
+$counts"
+}
+if has psql; then ask count_postgres; fi
+if has mariadb; then ask count_mysql mariadb; elif has mysql; then ask count_mysql mysql; fi
+if has mongosh; then ask count_mongodb mongosh; elif has mongo; then ask count_mongodb mongo; fi
+printf %s "$messages"
+exit "$status"
 `;
 
 /** What the script needs in its environment. */
