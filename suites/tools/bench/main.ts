@@ -16,6 +16,7 @@ import { application, miniflux, stackRun } from "./application.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
+import { countCost } from "./count-cost.ts";
 import { failovers, seriesCost } from "./failovers.ts";
 import {
   falseFailovers,
@@ -125,6 +126,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "10 failovers of Gitea, `compose`",
     measure: applicationSeries("gitea"),
   },
+  "count-cost": { title: "A run of the guest book with `COUNT`, `compose`", measure: countCost },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
   answer: { title: "The distance guide's answer, `compose`", measure: answerTime },
