@@ -115,6 +115,8 @@ function isFollowing({ verdict, resync }: OpenSession): boolean {
 function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
   const { verdict } = session;
   if (host.vm.kind !== "none" || host.claim.pending !== null || !host.disk.isGood) return false;
+  // This heartbeat may have opened the session, whose verdict has excluded its sender.
+  if (host.suspicion.exclusion !== null) return false;
   // If both hosts are configured as preferred, the one with the lower name boots.
   if (vmBoot === null && session.bootHost === host.config.host && hasLowerName(host)) return false;
   if (redirectedHostOf(session) !== undefined)

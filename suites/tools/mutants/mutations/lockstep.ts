@@ -200,6 +200,21 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     },
   },
   {
+    name: "a standby that takes over gives its restarted peer a lease",
+    rule: "P6",
+    edits: [
+      {
+        file: "node/core/pair/session/heartbeats.ts",
+        find: "if (host.suspicion.exclusion !== null) return false;",
+        replace: "",
+      },
+    ],
+    beyondPlans: {
+      why: "A heartbeat must overtake the handshake of a host that restarted at once",
+      suite: "suites/node/core/pair/lockstep/memory-survives.test.ts",
+    },
+  },
+  {
     name: "a migration's source is assumed to have every later entry",
     rule: "LS26",
     edits: [

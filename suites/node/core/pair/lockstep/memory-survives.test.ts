@@ -19,6 +19,7 @@ import {
   crash,
   cutLinks,
   NO_SERVICE,
+  pairInLockstep,
   pairWithWrites,
   sendCommand,
 } from "../../support/schedules.ts";
@@ -165,5 +166,30 @@ await t.test("the requested level survives a restart of the active host during t
   t.ok(isLost, "a restarted during the join");
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   assertDuplex(t, world, "a");
+  t.end();
+});
+
+await t.test("a restarted active host gets no lease from a standby that takes over", (t) => {
+  // The frame that confirms the handshake is late, so a heartbeat of `a` opens the session at `b`.
+  // `b` then decides to take over, and its `bye` is late too.
+  const world = pairInLockstep();
+  let heartbeats = 0;
+  let promises = 0;
+  at(world, 1_510, () => {
+    restart(world, "a");
+    world.onSend = (frame, from) => {
+      const { body } = frame;
+      if (world.hosts.b.core.peek().running) return frame;
+      if (body.kind === "beat" && from === "a") heartbeats += 1;
+      if (body.kind === "beat-ok" && body.promised) promises += 1;
+      return body.kind === "opened" || body.kind === "bye" ? null : frame;
+    };
+  });
+  at(world, 1_515, () => openLinks(world));
+  runTo(world, 4_000);
+  t.ok(heartbeats > 0, "a asked for a lease");
+  t.equal(promises, 0);
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
+  t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
   t.end();
 });
