@@ -183,7 +183,7 @@ await t.test("a failure prints the line that settles it", async (t) => {
     });
   t.match(
     await crashed(above("read", "# @allow partial"), { young: ["orders"] }),
-    { durability: /^fail/ },
+    { durability: /^fail/, stories: { length: 1 } },
     "but no acknowledged one",
   );
   t.equal(

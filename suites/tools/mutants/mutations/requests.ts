@@ -1,4 +1,4 @@
-/** Mutants of the checkers for request files. Each would let a damaged application pass. */
+/** Mutants of the checkers for request files. Each would hide damage to an application. */
 import type { Mutation } from "./mutation.ts";
 
 /** The name, the file below harness/check, the edit, and the test that catches it. */
@@ -60,7 +60,7 @@ const EDITS: readonly (readonly [string, string, string, string, string])[] = [
     "count-controls",
   ],
   [
-    "@allow partial accepts an acknowledged write",
+    "@allow partial hides the story of an acknowledged write",
     "durability/cases.ts",
     "(!isAcknowledged && isAllowedPart(readings))",
     "isAllowedPart(readings)",
