@@ -20,9 +20,15 @@ interface Instance {
   exitAt: Micros;
 }
 
-/** Every boot of one VM but its first, shortened by the error of the sites' clocks. */
+/**
+ * Every boot of one VM but its first, shortened by the error of the sites' clocks. A boot is left
+ * out while a recovery site serves in the pair's place.
+ */
 export function rebootsIn(events: readonly RunEvent[]): readonly Boot[] {
   const errorUs = Math.max(0, ...siteClocksIn(events).map((clock) => clock.errorUs));
+  const roles = eventsNamed(events, "dr-role").filter(({ site }) => site === "recovery");
+  const isServedElsewhere = (at: Micros): boolean =>
+    roles.findLast((change) => change.at <= at)?.role === "active";
   const starts = new Map<unknown, Micros>();
   const boots: (Gap & { readonly earlier: readonly Instance[] })[] = [];
   // The last instance on each host, the newest last.
@@ -41,7 +47,7 @@ export function rebootsIn(events: readonly RunEvent[]): readonly Boot[] {
     const others = instances.filter((instance) => instance !== own);
     const from = starts.get(boot);
     starts.delete(boot);
-    if (from !== undefined && instances.length > 0) {
+    if (from !== undefined && instances.length > 0 && !isServedElsewhere(at)) {
       const earlier = own === instances.at(-1) ? instances : others;
       boots.push({ from: from + errorUs, to: at - errorUs, earlier });
     }

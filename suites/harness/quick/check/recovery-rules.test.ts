@@ -62,6 +62,20 @@ await t.test("a reply that can be late breaks no rule, and does not end the outa
   t.notOk(recoveryOf(skewed, BOOT_AT + 100_000).brokenRule, "within the clocks' error");
 });
 
+await t.test(
+  "while a recovery site is active, a reply in the pair's boot is service",
+  async (t) => {
+    const withRole = (role: string): readonly RunEvent[] => {
+      const change = { site: "recovery", role, epoch: 2, isForced: true, parentEpoch: 1 } as const;
+      return [...DIRECT, { at: FAULT_AT + 1, source: "site dr", what: "dr-role", ...change }];
+    };
+    const entry = recoveryOf(withRole("active"), BOOT_AT + 2_500_000);
+    t.notOk(entry.brokenRule);
+    t.ok(Number(entry.interruptionMs) < Number(UNEDITED.interruptionMs));
+    t.match(recoveryOf(withRole("replica"), BOOT_AT + 2_500_000), { brokenRule: SHORT_OUTAGE });
+  },
+);
+
 await t.test("behind an application, a reply in the boot is service", async (t) => {
   const entry = recoveryOf(RECORD.events, BOOT_AT + 2_500_000);
   t.notOk(entry.brokenRule);
