@@ -160,13 +160,19 @@ function vmStatusOf(rig: RealRig, { vm, level, dataDir }: VmContext): VmStatus {
 
 const reportsOf = eventFold(
   () => new Map<string, readonly ComponentHealth[]>(),
-  (reports, event) =>
-    event.what === "health"
-      ? reports.set(event.source, event.components as readonly ComponentHealth[])
-      : reports,
+  (reports, event) => {
+    if (event.what === "health")
+      reports.set(event.source, event.components as readonly ComponentHealth[]);
+    if (event.what === "exit") reports.delete(sourceOf(String(event.process)));
+    return reports;
+  },
 );
 
-/** A dead or silent host is left out, because its last report is stale. */
+function sourceOf(host: string): string {
+  return host === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${host}`;
+}
+
+/** A dead or silent host is left out, and a restarted one until it has reported again. */
 export function healthOf(
   rig: Rig,
   dataDir?: string,
@@ -174,7 +180,7 @@ export function healthOf(
 ): readonly HostHealth[] {
   const reports = reportsOf(rig);
   return hosts.flatMap((host) => {
-    const components = reports.get(host === RECOVERY_HOST ? RECOVERY_SOURCE : `host ${host}`);
+    const components = reports.get(sourceOf(host));
     return components === undefined || !rig.alive(host) || isSilent(rig, host)
       ? []
       : { host, components: components.map((component) => withHint(component, dataDir)) };

@@ -128,6 +128,18 @@ await t.test("slow mirror links are not blamed on the management link", async (t
   t.match(JSON.stringify(healthOf(other.rig)), /mgmt is (silent|down)/, "real silence is reported");
 });
 
+await t.test("a restarted host does not show the health of its last incarnation", async (t) => {
+  const { rig, wait } = await idlePair();
+  const reporting = () => healthOf(rig).map(({ host }) => host);
+  t.same(reporting(), ["a", "b"]);
+  await rig.kill("a");
+  await wait(1);
+  await rig.start("a");
+  t.same(reporting(), ["b"]);
+  await wait(6);
+  t.same(reporting(), ["a", "b"]);
+});
+
 await t.test("an unelected host reports why it cannot serve, and what to run", async (t) => {
   const { rig, wait } = await idlePair();
   await rig.kill("q1");
