@@ -132,10 +132,10 @@ export function atomicityOfTotals(totals: RunTotals): CheckResult {
     const code = allowed.length > 0 && ({ code: "allowed" } as const);
     return { name, verdict: "pass", ...code, why: clauses.join("; ") };
   }
-  const why = isInterrupted
-    ? "half-done writes need two totals, or a read by {{id}} beside one"
-    : "every write that arrived was acknowledged";
-  return notJudged(name, why);
+  if (!isInterrupted) return notJudged(name, "every write that arrived was acknowledged");
+  if (compared.length < totals.checked.length)
+    return notJudged(name, "a total with lost or doubled writes is not compared");
+  return notJudged(name, "half-done writes need two totals, or a read by {{id}} beside one");
 }
 
 export function duplicatesOfTotals(totals: RunTotals, watch: string): CheckResult {

@@ -118,7 +118,6 @@ export class FinalTotals {
     const isDue = (): boolean => !isSettled(this.#findings) && !this.#reader.isClosed();
     if (!isDue()) return;
     const hasWorsened = this.#hasWorsened;
-    this.#setting.onProgress("sending new writes, to see what the totals do without a fault");
     this.#controls.push(["start", await this.#counter.snapshot()]);
     await this.#sampleBatches();
     if (isDue()) await this.#watchIdle(hasWorsened);
@@ -222,7 +221,11 @@ export class FinalTotals {
       variantsOf(total, total.step ?? 1).length > 0 ||
       withLeftovers(total, all, batchesOf).length === CONTROLS_NEEDED - 1;
     for (let batch = 0; batch <= CONTROLS_NEEDED; batch += 1) {
-      const untilMs = reader.now() + Math.max(this.#setting.loadMs, restLimitMsOf(reader));
+      const forMs = Math.max(this.#setting.loadMs, restLimitMsOf(reader));
+      const untilMs = reader.now() + forMs;
+      this.#setting.onProgress(
+        `sending new writes for up to ${Math.ceil(forMs / 1_000)} s, to see what the totals do without a fault`,
+      );
       for (let part = 0; part < parts && reader.now() < untilMs; part += 1) {
         // Parts of one size could each end just as full as they began.
         await writeTogether(reader, Math.ceil(size / parts) + part, untilMs);

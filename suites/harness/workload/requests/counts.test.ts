@@ -60,6 +60,18 @@ await t.test("one table shows a half-done write if its rows are no multiple", as
   t.match((await load.judge()).atomicity, /^fail: .* lines has \d+\.67 writes/);
 });
 
+await t.test("tables that have lost writes are not compared, and the result says so", async (t) => {
+  const store = new Store();
+  const load = await counting(t, store);
+  store.interrupt({});
+  for (const [table, rows] of Object.entries({ orders: 5, lines: 10 }))
+    store.tables.set(table, Number(store.tables.get(table)) - rows);
+  await load.crash();
+  const { durability, atomicity } = await load.judge();
+  t.match(durability, /^fail/);
+  t.match(atomicity, "a total with lost or doubled writes is not compared");
+});
+
 await t.test("a table must agree with a read by id", async (t) => {
   for (const [rows, verdict] of [
     [0, /^pass/],
