@@ -72,5 +72,5 @@ await t.test("a host's container that exits is quoted", options, async (t) => {
     out.replaceAll(/\s+/g, " "),
     /container host-. exited with status 1 Its log ends: db cannot start: .*stranger/,
   );
-  t.notMatch(err, "building the image", "the last run has built it");
+  t.notMatch(err, "building Faultline's own image", "the last run has built it");
 });

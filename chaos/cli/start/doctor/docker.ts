@@ -22,7 +22,8 @@ export async function diagnoseDocker(env: Env): Promise<readonly Finding[]> {
   const compose = await findOptional("Compose", async () => {
     const program = await findComposeProgram(env);
     await requireCompose(program, env);
-    return (await attempt([...program, "version", "--short"])).stdout.trim();
+    const { stdout } = await attempt([...program, "version", "--short"]);
+    return `${stdout.trim()}, run as \`${program.join(" ")}\``;
   });
   if (engine.state !== "ok") return [engine, compose];
   const mode = await findOptional("rootless mode", async () => {
