@@ -48,7 +48,7 @@ import { notesOnVmOptions } from "../../../harness/guests/service/in-vm.ts";
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
+import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { originsOf, traitsOf, writeOriginOf } from "../../../harness/workload/traits.ts";
 import type { RunOptions } from "../run.ts";
@@ -193,10 +193,10 @@ async function buildImage(
     // Even a cached build asks the registry for the base image.
     if (await hasImage(image, project.attempt)) return;
     onProgress("building Faultline's own image (a minute or two the first time)");
-    await project.compose(file, "build", CONTROLLER).catch((cause: Error) => {
+    await project.compose(file, "build", CONTROLLER).catch((cause: unknown) => {
       const hint =
         "This is Faultline's own image. Docker must reach Docker Hub, Debian's packages and the npm registry to build it. FAULTLINE_NPM_REGISTRY names a mirror of the last.";
-      throw new HarnessError("COMPOSE_FAILED", cause.message, { hint, cause });
+      throw new HarnessError("COMPOSE_FAILED", messageOf(cause), { hint, cause });
     });
   });
   lastBuild = build.catch(() => undefined);
