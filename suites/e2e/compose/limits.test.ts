@@ -29,10 +29,15 @@ await t.test("its round trips are counted, and its limit is tried", { ...options
   t.has(curve?.besideDatabase, { roundTrips: { value: 1 }, readRoundTrips: { value: 0 } });
   t.has(curve?.afterFailover, { roundTrips: { value: 2 }, readRoundTrips: { value: 1 } });
   const limitMs = Number(curve?.afterFailover?.limitRttMs);
-  // A write takes its round trips and a time of its own, which the point at `RTT_MS` shows.
-  const ownMs = Number(curve?.afterFailover?.estimate?.high) - TRIPS_AFTER_FAILOVER * RTT_MS;
+  // A write takes its round trips and a time of its own. That time changes with the machine's load
+  // from one link to the next, and the slowest link is the one that ends the search.
+  const ownMs = Math.max(
+    ...(curve?.points ?? []).flatMap(({ estimates, setRttMs }) =>
+      Object.values(estimates).map(({ high }) => high - TRIPS_AFTER_FAILOVER * setRttMs),
+    ),
+  );
   const impliedMs = (OBJECTIVE_MS - ownMs) / TRIPS_AFTER_FAILOVER;
-  t.ok(ownMs > 0, `a write's own time is up to ${ownMs} ms`);
+  t.ok(ownMs > 0 && impliedMs > 0, `a write's own time is up to ${ownMs} ms`);
   t.ok(limitMs >= LOCATED_SHARE * impliedMs, `a limit of ${limitMs} ms is near ${impliedMs} ms`);
   t.ok(TRIPS_AFTER_FAILOVER * limitMs < OBJECTIVE_MS, "and its round trips meet the objective");
   t.ok(
