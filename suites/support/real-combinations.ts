@@ -5,6 +5,9 @@
 import { chmodSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Test } from "tap";
+import { operationsOf } from "../../harness/check/shared/operations.ts";
+import { readHistory } from "../../harness/record/reader.ts";
+import { RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import {
   type Combination,
@@ -18,6 +21,7 @@ import { skipWithoutDocker } from "./docker.ts";
 import { needsMount } from "./native.ts";
 import { needs, userProject } from "./servers.ts";
 import { answerIn } from "./sweeps.ts";
+import { isLinearizableIfSynced } from "./unsynced-reads.ts";
 import { BOOT_MS, buildRedisImage, needsImage } from "./vm-image.ts";
 
 const FAILED = 1;
@@ -91,6 +95,11 @@ function problemsIn(out: string): readonly string[] {
     .map(({ name }) => name);
 }
 
+function hasOnlyUnsyncedReads(out: string): boolean {
+  const { lines } = readHistory(join(out, "runs/latest", RUN_FILES.history));
+  return isLinearizableIfSynced(operationsOf(lines));
+}
+
 async function testOne(t: Test, combination: Combination, cwd: string): Promise<void> {
   const { line, command, subject } = combination;
   const out = join(cwd, ".faultline");
@@ -103,7 +112,9 @@ async function testOne(t: Test, combination: Combination, cwd: string): Promise<
       t.has(await faultline(next, cwd).ended, { exitCode: 0 }, next);
   }
   const { exitCode, stdout, stderr } = await running.ended;
-  const allowed = MAY_FAIL[subject];
+  const isKnownBug =
+    exitCode === FAILED && subject === "--system galera" && hasOnlyUnsyncedReads(out);
+  const allowed = isKnownBug ? ["linearizability"] : MAY_FAIL[subject];
   if (exitCode !== FAILED || allowed === undefined) {
     t.equal(exitCode, 0, "exit status", { stdout, stderr });
     if (command === "limits") t.equal(answerIn(cwd), "yes", "the answer", { stdout });
