@@ -34,6 +34,10 @@ import { settleNames } from "./unsynced-names.ts";
 
 const MAIN = fileURLToPath(new URL("./main.js", import.meta.url));
 const REPLY_MS = 60_000;
+/**
+ * The exit frees the disk's file. On a file system with `discard` that waits for the machine's own
+ * disk, behind any sync of other programs' data, and no signal shortens it.
+ */
 const END_MS = 10_000;
 const NO_FAULT: DiskFault = { kind: "none" };
 
