@@ -89,18 +89,20 @@ export function filesFindingOf(
   return findingFrom(events, suspects, writes.filter(isLost));
 }
 
+/** @param maybeLost the lost writes, or all that may be among them */
 function findingFrom(
   events: readonly RunEvent[],
   suspects: readonly DamagedFile[],
-  lost: readonly AcknowledgedWrite[],
+  maybeLost: readonly AcknowledgedWrite[],
 ): FilesFinding | undefined {
   const inVolumes = suspects.filter(({ isLayer }) => !isLayer);
   const named = new Set(inVolumes.filter(isSqliteLog).map(({ volume }) => volume));
-  const stores = unflushedStores(events, lost).filter(({ volume }) => !named.has(volume));
+  const stores = unflushedStores(events, maybeLost).filter(({ volume }) => !named.has(volume));
   // Outside the volumes, most files are logs and caches.
   const files = inVolumes.length + stores.length > 0 ? inVolumes : suspects;
   if (files.length + stores.length === 0) return undefined;
-  const evidence = [...describeFiles(files), ...stores.map(describeStore)];
+  const noun = maybeLost.every(isLost) ? "lost write" : "write";
+  const evidence = [...describeFiles(files), ...stores.map((store) => describeStore(store, noun))];
   const advice = distinct([...adviceFor(files), ...stores.map((store) => store.advice)]);
   const neighbours = eventsNamed(events, "files-damaged")
     .filter(({ volume, isLayer = false }) =>
@@ -122,7 +124,7 @@ export function suspectFilesOf(
   writes: readonly AcknowledgedWrite[],
 ): FilesFinding | undefined {
   const suspects = unsyncedFilesIn(events, writes).map(({ file }) => file);
-  return findingFrom(events, suspects, []);
+  return findingFrom(events, suspects, writes);
 }
 
 /** Whether a write, acknowledged or not, has left a file unsynced where others were lost that way. */
@@ -159,8 +161,8 @@ function describeFiles(files: readonly DamagedFile[]): readonly string[] {
   });
 }
 
-function describeStore({ volume, members, count }: UnflushedStore): string {
-  const during = counted(count, "lost write was", "lost writes were");
+function describeStore({ volume, members, count }: UnflushedStore, noun: string): string {
+  const during = counted(count, `${noun} was`, `${noun}s were`);
   return `The volume ${volume} of ${members.join(", ")} had no flush while ${during} acknowledged`;
 }
 

@@ -9,7 +9,7 @@ import type { AcknowledgedWrite } from "../durability/read-back.ts";
 export interface UnflushedStore {
   readonly volume: string;
   readonly members: readonly string[];
-  /** How many lost writes were acknowledged without a flush. */
+  /** How many of the given writes were acknowledged without a flush. */
   readonly count: number;
   /** The store's own setting. */
   readonly advice: string;

@@ -13,7 +13,7 @@ const RUN = "run level2/kill-active --guest ./compose.yml#db --workload ./reques
 const flat = (text: string): string => text.replaceAll(/\s+/g, " ");
 
 await t.test("fsync=off loses writes, beside the user's own stack", { ...options }, async (t) => {
-  const cwd = copyOfGuestbook(t);
+  const cwd = copyOfGuestbook(t, "requests.http");
   edit(cwd, "compose.yml", "    init: true\n", "    init: true\n    container_name: guestbook\n");
   edit(cwd, "compose.yml", "volumes:\n  data:", "volumes:\n  data: { name: guestbook-data }");
   writeFileSync(join(cwd, ".env"), "PORT=18080\nFSYNC=off\n");
@@ -33,6 +33,7 @@ await t.test("fsync=off loses writes, beside the user's own stack", { ...options
     const { status, out, err } = await inProject(cwd, `${RUN} --workload-option drainMs=3s`);
     t.equal(status, 1, "exit status", { out, err });
     t.ok(latestVerdict(cwd).lost.acknowledged > 0, "writes are lost", { out });
+    t.match(flat(out), /volume data of db had no flush while [\d,]+ writes were .* fsync/);
     t.same(await state(), before, "the user's stack and its data are untouched");
     t.same(await leftOf(projectIn(err)), []);
   } finally {

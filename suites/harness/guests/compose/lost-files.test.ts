@@ -5,6 +5,7 @@ import {
   describeLostFiles,
   filesFindingOf,
   hasDamagedFile,
+  suspectFilesOf,
 } from "../../../../harness/check/native/lost-files.ts";
 import { describeFlushesOutsideVolumes } from "../../../../harness/check/native/outside-volumes.ts";
 import type { GuestVolume } from "../../../../harness/check/native/volume-blocks.ts";
@@ -155,6 +156,11 @@ await t.test("a store's own setting is advised if its volume had no flush", asyn
   });
   t.equal(filesFindingOf(events, unseen), undefined);
   t.equal(filesFindingOf(events, [write(380, "kept")]), undefined);
+  t.match(suspectFilesOf(events, [write(80, "unchecked"), write(380, "unchecked")]), {
+    evidence: /^The volume late of db had no flush while 1 write was acknowledged\.$/,
+    advice: "Set it.",
+  });
+  t.equal(suspectFilesOf(events, [write(80, "unchecked")]), undefined);
   const overwritten = crash(["110 db-wal 1 9 written"], ["110 db-wal 1 9"]);
   t.equal(filesFindingOf([...events, ...overwritten], unseen), undefined);
   const idle = [period(1_000, []), ...overwritten, volume("files", false, [])];
