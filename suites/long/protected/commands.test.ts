@@ -94,10 +94,13 @@ for (const level of [2, 3] as const) {
       await checkSizes(t, services, service, level === 2 ? 100 : 5);
       await checkExit(t, services, service);
     }
+    // The member has just exited, and takes no command until it has restarted.
+    await eventually(async () => "status" in (await shell("true")));
     if (level === 2)
       t.same(await shell("cat /dev/zero"), { error: "inside sent more than 64 MiB" });
 
-    if (level === 3) t.match(await shell(KNOCK), { stdout: "closed" }, "a member is not served");
+    const closed = { status: 0, stdout: "closed", stderr: "" };
+    if (level === 3) t.same(await shell(KNOCK), closed, "a member is not served");
 
     const database = shellIn(services, "db");
     const startedAt =

@@ -3,10 +3,11 @@
  * a mock application has stored. The real client sends the requests and records the history.
  */
 import t from "tap";
+import { HUNG_AFTER_MS } from "../../../support/hung.ts";
 import { sampled } from "../../../support/size.ts";
 import { proved, type Reply, Shop } from "../../workload/requests/shop.ts";
 
-t.setTimeout(300_000);
+t.setTimeout(HUNG_AFTER_MS);
 
 const READS = {
   id: "GET http://cluster/rows/{{id}}",
