@@ -142,7 +142,7 @@ export function factsOf(evidence: Evidence, checkers: OwnCheckers): Facts {
       operations: countOperations(all),
       divergence: divergenceOf(evidence),
       ...ownCallsIn(evidence),
-      ...halfDoneIn(operations, events),
+      ...halfDoneIn(surviving, events),
       ...(intendedOutage === undefined ? {} : { intendedOutage }),
       ...(overload === null ? {} : { overload }),
       ...(timed && {

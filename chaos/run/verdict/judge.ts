@@ -78,10 +78,10 @@ function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
 }
 
 function storiesIn(
-  { operations, events, plan }: Facts,
+  { surviving, events, plan }: Facts,
   checks: readonly CheckResult[],
 ): Pick<Judged, "stories" | "requestFile"> {
-  const stories = storiesOf(operations, events, checks);
+  const stories = storiesOf(surviving, events, checks);
   return stories.length === 0 ? {} : { stories, requestFile: plan.workload.spec.workload ?? "" };
 }
 

@@ -21,8 +21,8 @@ function withoutGivenUp({ all, own }: Facts): readonly AnyOperation[] {
 }
 
 /** For a request file, a `.http` workload that writes unique ids and may read them back. */
-export function checkIds({ setup, operations, events }: Facts): readonly CheckResult[] {
-  return setup.data === "ids" ? checkRequestFile(operations, events) : [];
+export function checkIds({ setup, surviving, events }: Facts): readonly CheckResult[] {
+  return setup.data === "ids" ? checkRequestFile(surviving, events) : [];
 }
 
 export function checkWorkload(facts: Facts): readonly CheckResult[] {

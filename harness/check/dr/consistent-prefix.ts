@@ -15,15 +15,19 @@ import {
 import { faultsOf } from "../shared/events.ts";
 import { type AnyOperation, isKeyValue } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
-import { ackedAt, findCut, isUpdate } from "./cut.ts";
+import { ackedAt, findCut, isUpdate, sortKeyWrites } from "./cut.ts";
 import { confirmedUntil, type Epoch, splitEpochs } from "./epochs.ts";
+import { requestWritesOf } from "./request-writes.ts";
 
 export interface PrefixFigures {
   readonly check: CheckResult;
   readonly promotions: readonly Promotion[];
-  /** The last epoch's timeline: the history as if the lost writes had never happened. */
+  /**
+   * The last epoch's timeline: the history as if the lost writes had never happened. Those of a
+   * request file are in it as indeterminate.
+   */
   readonly surviving: readonly AnyOperation[];
-  /** Acknowledged writes that are not in it. */
+  /** How many acknowledged writes the promotions have lost. */
   readonly lost: number;
 }
 
@@ -38,6 +42,7 @@ export function checkConsistentPrefix(
   const findings = problems.map((why): CheckResult => ({ name, verdict: "fail", why }));
   const deletes = operations.filter(({ f, end }) => f === "delete" && end.kind !== "fail");
   const deletedAt = new Map(deletes.reverse().map(({ key, invokedAt }) => [key, invokedAt]));
+  const requests = requestWritesOf(operations, events);
   const timelines = new Map<number, readonly AnyOperation[]>();
   const promotions: Promotion[] = [];
   let previous: readonly AnyOperation[] = [];
@@ -48,12 +53,16 @@ export function checkConsistentPrefix(
       findings.push({ name, verdict, why: `epoch ${epoch} at the ${site} site: ${why}` });
     let base = timelines.get(parent) ?? [];
     if (isForced) {
-      const later = answeredFrom(current, epochs);
       const confirmed = confirmedUntil(parent, events);
-      const cut = findCut(base, { later, deletedAt, confirmedUntil: confirmed });
+      const givenUp = promotions.reduce((sum, { rpoWrites }) => sum + rpoWrites, 0);
+      const sorted =
+        requests?.sort(base, confirmed, givenUp) ??
+        sortKeyWrites(base, answeredFrom(current, epochs), deletedAt);
+      const cut = findCut(base, sorted, confirmed);
       base = cut.prefix;
       if (cut.problem !== null) find("fail", cut.problem);
-      if (!cut.hasEvidence && current === epochs.at(-1)) find("unknown", "nothing was read back");
+      if (!sorted.hasEvidence && current === epochs.at(-1))
+        find("unknown", "nothing was read back");
     }
     const firstAnswerMs = firstAnswer(current, events);
     if (parent > 0)
@@ -69,7 +78,8 @@ export function checkConsistentPrefix(
   if (epochs.length === 0) findings.push({ name, verdict: "unknown", why: "no site was active" });
   const finding = findings.find(({ verdict }) => verdict === "fail") ?? findings[0];
   const check = finding ?? { name, verdict: "pass", why: describePromotions(promotions) };
-  return { check, promotions, surviving, lost: rpoOf(operations, surviving).rpoWrites };
+  const lost = rpoOf(operations, surviving).rpoWrites;
+  return { check, promotions, surviving: requests?.completed(surviving) ?? surviving, lost };
 }
 
 function answeredFrom(root: Epoch, epochs: readonly Epoch[]): readonly AnyOperation[] {

@@ -13,17 +13,14 @@ export interface Cut {
   readonly prefix: readonly AnyOperation[];
   /** Why no cut explains the reads. Null: one does. */
   readonly problem: string | null;
-  /** A later read showed that some write was kept or lost. */
-  readonly hasEvidence: boolean;
 }
 
-export interface CutEvidence {
-  /** What the promoted copy and its descendants answered. */
-  readonly later: readonly AnyOperation[];
-  /** When the first delete of each key was invoked. From then on its absence proves nothing. */
-  readonly deletedAt: ReadonlyMap<string, Micros>;
-  /** The system reported that writes acknowledged before this were replicated. */
-  readonly confirmedUntil: Micros;
+/** The acknowledged writes of a history that the promoted copy is known to have, and to lack. */
+export interface SortedWrites {
+  readonly kept: ReadonlySet<AnyOperation>;
+  readonly lost: ReadonlySet<AnyOperation>;
+  /** A later read has covered some of the writes. */
+  readonly hasEvidence: boolean;
 }
 
 export const isUpdate = ({ f }: AnyOperation): boolean =>
@@ -35,35 +32,45 @@ export const ackedAt = ({ end }: AnyOperation): Micros =>
  * In a prefix, everything acknowledged before a kept write began is kept too. Everything that began
  * after a lost write was acknowledged is lost too. So the probe's keys also place the cut among a
  * workload's own operations, and that workload's checkers then verify it.
+ *
+ * @param confirmedUntil writes that were acknowledged before this were reported as replicated
  */
-export function findCut(history: readonly AnyOperation[], evidence: CutEvidence): Cut {
-  const { kept, lost } = sortWrites(history, evidence);
+export function findCut(
+  history: readonly AnyOperation[],
+  { kept, lost }: SortedWrites,
+  confirmedUntil: Micros,
+): Cut {
   const lastKept = [...kept].sort((a, b) => b.invokedAt - a.invokedAt)[0];
   const firstLost = [...lost].sort((a, b) => ackedAt(a) - ackedAt(b))[0];
-  const keptUntil = Math.max(lastKept?.invokedAt ?? 0, evidence.confirmedUntil);
+  const keptUntil = Math.max(lastKept?.invokedAt ?? 0, confirmedUntil);
   const lostFrom = firstLost === undefined ? Number.POSITIVE_INFINITY : ackedAt(firstLost);
   const prefix = history.flatMap((operation): readonly AnyOperation[] => {
     if (kept.has(operation) || ackedAt(operation) < keptUntil) return [operation];
     if (lost.has(operation) || operation.invokedAt > lostFrom || !isUpdate(operation)) return [];
     return [{ ...operation, end: { kind: "info" } }];
   });
-  const hasEvidence = kept.size + lost.size > 0;
-  if (firstLost === undefined || lostFrom >= keptUntil)
-    return { prefix, problem: null, hasEvidence };
+  if (firstLost === undefined || lostFrom >= keptUntil) return { prefix, problem: null };
   const problem =
     lastKept !== undefined && lostFrom < lastKept.invokedAt
       ? `the copy has ${describe(lastKept)} but lacks the earlier ${describe(firstLost)}`
       : `the copy lacks ${describe(firstLost)}, which the reported lag counted as replicated`;
-  return { prefix, problem, hasEvidence };
+  return { prefix, problem };
 }
 
 const describe = ({ op, key }: AnyOperation): string => `write ${op} to ${JSON.stringify(key)}`;
 
-/** Relies on the workload never writing the same value to a key twice. */
-function sortWrites(
+/**
+ * Relies on the workload never writing the same value to a key twice.
+ *
+ * @param later what the promoted copy and its descendants answered
+ * @param deletedAt when the first delete of each key was invoked. From then on its absence proves
+ * nothing
+ */
+export function sortKeyWrites(
   history: readonly AnyOperation[],
-  { later, deletedAt }: CutEvidence,
-): { readonly kept: Set<AnyOperation>; readonly lost: Set<AnyOperation> } {
+  later: readonly AnyOperation[],
+  deletedAt: ReadonlyMap<string, Micros>,
+): SortedWrites {
   const observations = later.filter(isKeyValue).filter((operation) => !isUpdate(operation));
   const reads = groupBy(observations, ({ key }) => key);
   const kept = new Set<AnyOperation>();
@@ -79,5 +86,5 @@ function sortWrites(
       else if (!isRegister && !mayBeDeleted) lost.add(write);
     }
   }
-  return { kept, lost };
+  return { kept, lost, hasEvidence: kept.size + lost.size > 0 };
 }

@@ -46,19 +46,25 @@ await t.test("a live pool keeps its rows through a crash and a restart", { ...op
   return withProtected(t, copyOfGuestbook(t), use, "--level 1");
 });
 
-await t.test("the recovery site loses only the writes of its lag", { ...options }, async (t) => {
-  const cwd = copyOfGuestbook(t);
-  const { status, out, err } = await inProject(
-    cwd,
-    `run dr/site-loss ${STACK} --rate 20 --vary dr=400ms --runs 1`,
+for (const requests of ["by-id.http", "requests.http"]) {
+  await t.test(
+    `the recovery site loses only its lag, by ${requests}`,
+    { ...options },
+    async (t) => {
+      const cwd = copyOfGuestbook(t, requests);
+      const { status, out, err } = await inProject(
+        cwd,
+        `run dr/site-loss ${STACK} --rate 20 --vary dr=400ms --runs 1`,
+      );
+      t.comment(out, err);
+      const { dr, lost, system } = latestVerdict(cwd);
+      t.equal(status, 0, "exit status");
+      t.ok(lost.acknowledged > 0, "the writes on the link are lost");
+      t.ok(Number(lost.oldestMs) <= Number(dr?.lagMs.max), "no lost write is older");
+      t.notMatch(String(system?.warnings), "flush", "no volume is blamed");
+    },
   );
-  t.comment(out, err);
-  const { dr, lost, system } = latestVerdict(cwd);
-  t.equal(status, 0, "exit status");
-  t.ok(lost.acknowledged > 0, "the writes on the link are lost");
-  t.ok(Number(lost.oldestMs) <= Number(dr?.lagMs.max), "no lost write is older");
-  t.notMatch(String(system?.warnings), "flush", "no volume is blamed");
-});
+}
 
 const BACKS_OFF = `let retryAt;
 async function withBackOff(request) {
