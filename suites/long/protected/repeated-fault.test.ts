@@ -6,7 +6,7 @@ import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { needsMount } from "../../support/native.ts";
 import { copyOfGuestbook, edit } from "../../support/protected-stack.ts";
-import { inProject, latestVerdict } from "../../support/stacks.ts";
+import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
 t.setTimeout(3 * options.timeout);
@@ -23,18 +23,19 @@ POST http://app:8080/entries
 COUNT db
 `;
 
-async function passesWithRepetition(t: Test, cwd: string, target: string): Promise<void> {
+async function repeatsFault(t: Test, cwd: string, target: string, verdict: string): Promise<void> {
   const flags = "--workload ./requests.http --workload-option drainMs=3s --rate 10";
-  const { status, out, err } = await inProject(cwd, `run ${target} ${flags}`);
+  const { out, err } = await inProject(cwd, `run ${target} ${flags}`);
   t.comment(err + out);
-  t.equal(status, 0, "the rows of a start are not blamed");
+  t.equal(latestVerdict(cwd).verdict, verdict);
+  t.match(checksOf(latestVerdict(cwd))["duplicates"], new RegExp(`^${verdict}`));
   t.equal(latestVerdict(cwd).recovery.length, 1, "one failover counts");
   const events = readFileSync(join(cwd, ".faultline/runs/latest/events.ndjson"), "utf8");
   const [, after] = events.split('"fault-repeated"');
   t.match(after, '"teardown"', "the fault was repeated");
   t.notMatch(after, /"what":"(fault|exit|vm)"/, "and is not in the record");
   const checked = await inProject(cwd, "check .faultline/runs/latest --json");
-  t.match(JSON.parse(checked.out), { verdict: "pass", stored: { isSame: true } });
+  t.match(JSON.parse(checked.out), { verdict, stored: { isSame: true } });
 }
 
 for (const target of [
@@ -45,7 +46,7 @@ for (const target of [
     const cwd = copyOfGuestbook(t);
     edit(cwd, "app.mjs", "createServer(", START);
     writeFileSync(join(cwd, "requests.http"), REQUESTS);
-    await passesWithRepetition(t, cwd, target);
+    await repeatsFault(t, cwd, target, "pass");
   });
 }
 
@@ -69,5 +70,6 @@ await t.test("a native guest", { ...needsMount(), timeout: options.timeout }, as
   const write = "### write\nPOST http://cluster/hits/{{id}}\n";
   const read = "### read\n# @total $.hits\nGET http://cluster/total\n";
   writeFileSync(join(cwd, "requests.http"), `${write}\n${read}`);
-  await passesWithRepetition(t, cwd, "level2/kill-active --guest ./guest.mjs");
+  // Unlike a table, a number that the user has stated must not move with a start.
+  await repeatsFault(t, cwd, "level2/kill-active --guest ./guest.mjs", "fail");
 });
