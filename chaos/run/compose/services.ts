@@ -6,6 +6,7 @@ import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { NOT_RUNNING, noResult } from "../../../harness/docker/commands/frames.ts";
 import { memberServices } from "../../../harness/guests/compose/commands.ts";
 import { commandSocketOf } from "../../../harness/guests/compose/manifest/layout.ts";
+import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import type { NoResult, ServicePath, Services } from "../../../harness/rig/services.ts";
@@ -75,6 +76,7 @@ function outsideServices(caller: Remote): Services {
 
 /** The host whose guest serves. Undefined during a failover. */
 export function servingHostOf(rig: Rig | null): string | undefined {
+  if (rig?.drStatus?.().active?.site === "recovery") return RECOVERY_HOST;
   const running = rig?.hosts().filter(({ runs }) => runs) ?? [];
   if (rig === null || running.length === 0) return undefined;
   const active = rig.resolve("active");

@@ -18,12 +18,13 @@ const options = { skip, timeout: 600_000 };
 t.setTimeout(3 * options.timeout);
 const STACK = "--guest ./compose.yml --workload ./requests.http --workload-option drainMs=2s";
 
-for (const [fsync, verdict] of [
-  ["on", "pass"],
-  ["off", "fail"],
+for (const [fsync, verdict, requests] of [
+  ["on", "pass", "by-id.http"],
+  ["on", "pass", "requests.http"],
+  ["off", "fail", "by-id.http"],
 ]) {
-  await t.test(`a pool restarts it, with fsync=${fsync}`, { ...options }, async (t) => {
-    const cwd = copyOfGuestbook(t);
+  await t.test(`a pool restarts it, fsync=${fsync}, by ${requests}`, { ...options }, async (t) => {
+    const cwd = copyOfGuestbook(t, requests);
     writeFileSync(join(cwd, ".env"), `FSYNC=${fsync}\n`);
     const { out, err } = await inProject(cwd, `run level1/kill-host ${STACK}`);
     t.comment(out, err);
