@@ -5,10 +5,14 @@ import { checkDurability } from "../../../../harness/check/durability/durability
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
 import { isKeyValue, operationsOf } from "../../../../harness/check/shared/operations.ts";
 import type { RunEvent } from "../../../../harness/record/types.ts";
+import { fullSizeTest } from "../../../support/size.ts";
+import { proved, shopWith } from "./shop.ts";
 import { COUNTED, counting, Store } from "./store.ts";
 
 const BY_ID = COUNTED.replace("read-tables\nCOUNT db", "read\nGET http://cluster/orders/{{id}}");
 const BOTH = `${COUNTED}\n### read\nGET http://cluster/orders/{{id}}\n`;
+const SETTING =
+  "### write\nPUT http://cluster/title\n\ntitle-{{id}}\n\n### read\nGET http://cluster/title\n";
 /** The last report of the lag leaves this many writes unconfirmed. */
 const UNCONFIRMED = 4;
 
@@ -20,35 +24,29 @@ function promotion(at: number, epoch: number): RunEvent[] {
   ];
 }
 
-/**
- * @param lost the writes that the copy lacks, where 1 is the last
- * @param rows a further change to the copy's tables
- */
-async function promote(t: Test, text: string, lost: readonly number[], rows = {}) {
-  const store = new Store();
-  const load = await counting(t, store, text);
+type Load = Awaited<ReturnType<typeof proved>>;
+
+/** @param cuts for each forced promotion, takes from the application what the copy lacks */
+async function judgePromotions(load: Load, pass: (ms: number) => void, cuts: (() => void)[]) {
   const instant = (): number => {
-    load.pass(1);
+    pass(1);
     const at = Math.round(1_000 * load.nowMs());
-    load.pass(1);
+    pass(1);
     return at;
   };
-  const report = (): RunEvent => {
-    const at = instant();
-    const lag = { epoch: 1, isKnown: true, clockMs: at / 1_000, lagMs: 0 };
-    return { at, source: "host a", what: "dr-lag", ...lag };
-  };
-  const reports = [report(), report()];
-  await load.write(UNCONFIRMED);
-  const ids = [...store.ids];
-  for (const place of lost) {
-    store.ids.delete(ids.at(-place) ?? "");
-    store.add({ orders: -1, lines: -2 });
+  const events = promotion(0, 1);
+  for (const [index, cut] of cuts.entries()) {
+    const epoch = index + 1;
+    for (const at of [instant(), instant()]) {
+      const lag = { epoch, isKnown: true, clockMs: at / 1_000, lagMs: 0 };
+      events.push({ at, source: "host a", what: "dr-lag", ...lag });
+    }
+    await load.write(UNCONFIRMED);
+    cut();
+    load.fault();
+    events.push(...load.events.slice(-1), ...promotion(instant(), epoch + 1));
+    await load.write(5);
   }
-  store.add(rows);
-  load.fault();
-  const events = [...promotion(0, 1), ...reports, ...load.events, ...promotion(instant(), 2)];
-  await load.write(5);
   await load.judge();
   const prefix = checkConsistentPrefix(operationsOf(load.history.lines), events);
   const surviving = prefix.surviving.filter(isKeyValue);
@@ -60,24 +58,73 @@ async function promote(t: Test, text: string, lost: readonly number[], rows = {}
   };
 }
 
+/**
+ * @param lost for each promotion, the writes that the copy lacks, where 1 is the last
+ * @param rows a further change to the copy's tables
+ */
+async function promote(t: Test, text: string, lost: readonly number[][], rows = {}) {
+  const store = new Store();
+  const load = await counting(t, store, text);
+  const cuts = lost.map((places) => () => {
+    const ids = [...store.ids];
+    for (const place of places) {
+      store.ids.delete(ids.at(-place) ?? "");
+      store.add({ orders: -1, lines: -2 });
+    }
+    store.add(rows);
+  });
+  return judgePromotions(load, load.pass, cuts);
+}
+
+/** @param lost how many of the last titles the copy lacks */
+async function promoteSetting(t: Test, lost: number) {
+  const titles = ["Untitled"];
+  const shop = shopWith(({ line, body }) => {
+    if (!line.startsWith("GET")) titles.push(body);
+    return [200, { title: titles.at(-1) }];
+  });
+  const load = await proved(t, shop, SETTING, { skipsPauses: true });
+  await load.write(10);
+  load.load.phase("fault");
+  return judgePromotions(load, load.skip, [() => titles.splice(titles.length - lost)]);
+}
+
 for (const [name, text] of Object.entries({ "reads by id": BY_ID, COUNT: COUNTED, both: BOTH })) {
   await t.test(`${name}: the writes of the lag may be lost, and are counted`, async (t) => {
     for (const lost of [[], [1], [1, 2, 3, 4]])
-      t.same(await promote(t, text, lost), { wrong: [], lost: lost.length });
+      t.same(await promote(t, text, [lost]), { wrong: [], lost: lost.length });
   });
 
   await t.test(`${name}: a write that was reported as replicated may not`, async (t) => {
-    const { wrong, lost } = await promote(t, text, [1, 2, 3, 4, 5]);
+    const { wrong, lost } = await promote(t, text, [[1, 2, 3, 4, 5]]);
     t.match(wrong, [text === COUNTED ? "durability fail" : "consistent-prefix fail"]);
     t.equal(lost, 5);
+  });
+
+  await fullSizeTest(`${name}: two promotions may each lose their lag, and no more`, async (t) => {
+    const lag = [1, 2, 3, 4];
+    t.same(await promote(t, text, [[1], [1, 2]]), { wrong: [], lost: 3 });
+    t.same(await promote(t, text, [lag, lag]), { wrong: [], lost: 8 });
+    t.match(await promote(t, text, [lag, [...lag, 5]]), { wrong: [/fail/], lost: 9 });
+  });
+
+  await fullSizeTest(`${name}: an allowed loss is counted once`, async (t) => {
+    const allowed = text.replace(/^(COUNT|GET)/gm, "# @allow loss 1s\n$1");
+    t.same(await promote(t, allowed, [[1, 2]]), { wrong: [], lost: 2 });
   });
 }
 
 await t.test("a gap in the copy fails", async (t) => {
-  t.match((await promote(t, BY_ID, [2])).wrong, ["consistent-prefix fail"]);
+  t.match((await promote(t, BY_ID, [[2]])).wrong, ["consistent-prefix fail"]);
 });
 
 await t.test("a write at the cut must be whole or absent", async (t) => {
   for (const text of [COUNTED, BOTH])
-    t.same((await promote(t, text, [1], { orders: 1 })).wrong, ["atomicity fail"]);
+    t.same((await promote(t, text, [[1]], { orders: 1 })).wrong, ["atomicity fail"]);
+});
+
+await t.test("an overwritten value may go back within the lag, and no further", async (t) => {
+  for (const lost of [0, 1, UNCONFIRMED])
+    t.same(await promoteSetting(t, lost), { wrong: [], lost });
+  t.match(await promoteSetting(t, 5), { wrong: [/fail/], lost: 5 });
 });
