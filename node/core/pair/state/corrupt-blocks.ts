@@ -54,6 +54,13 @@ export class CorruptBlocks {
     return this.#expected.get(blockKey(volume, lba)) ?? this.#checksums.of(volume, lba);
   }
 
+  /** A block that was found damaged at start has the checksum of its damaged bytes in memory. */
+  get hasDamagedSums(): boolean {
+    for (const [key, sum] of this.#expected)
+      if (sum !== this.#checksums.of(volumeOfKey(key), lbaOfKey(key))) return true;
+    return false;
+  }
+
   /** Extents in which data, not just a table entry, is corrupt and cannot be torn. */
   extents(): readonly ExtentList[] {
     const found = new Map<VolumeId, Set<number>>();

@@ -4,9 +4,10 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../../../node/core/timing.ts";
-import { assertDuplex, crash, pairWithWrites } from "../../../support/schedules.ts";
-import { closeLink, inputEvery, openLinks, startHost } from "../../../support/world.ts";
-import { at, createWorld, LINKS, runTo, type World } from "../../../support/world-state.ts";
+import { BLOCK_SIZE } from "../../../../../../node/core/units.ts";
+import { assertDuplex, crash, pairWithWrites, sendCommand } from "../../../support/schedules.ts";
+import { closeLink, inputEvery, openLinks, startHost, statusOf } from "../../../support/world.ts";
+import { at, createWorld, HOSTS, LINKS, runTo, type World } from "../../../support/world-state.ts";
 
 /** When each resync started, rounded down to a tenth of a second. */
 function resyncsIn(world: World): readonly number[] {
@@ -79,5 +80,30 @@ await t.test("a link that flaps after a restart waits", (t) => {
   cutAndMend(world, 3_000, 3_500);
   runTo(world, 5_000);
   t.same(resyncsIn(world), [2_500, 4_500]);
+  t.end();
+});
+
+await t.test("a resync does not end before the boot has found a corrupt block", (t) => {
+  // Only `a` has written block 131, which is then erased. So it equals the unwritten one of `b`.
+  // The risk: the copies count as in sync, and `b` boots without the acknowledged write.
+  const world = defaultPair();
+  at(world, 2_000, () => crash(world, "b"));
+  world.lbaOf = () => (world.now < 2_000 ? 3 : 131);
+  inputEvery(world, 3_000, 3_100, 50);
+  runTo(world, 20_000);
+  crash(world, "a");
+  const { disk } = world.hosts.a;
+  t.ok(disk.blocks.has(131), "the block was written");
+  disk.blocks.set(131, new Uint8Array(BLOCK_SIZE));
+  disk.corrupt.add(131);
+  for (const host of HOSTS) startHost(world, host);
+  at(world, 20_005, () => openLinks(world));
+  runTo(world, 30_000);
+  for (const host of HOSTS) t.match(statusOf(world, host), { running: false }, `${host} waits`);
+  t.equal(world.hosts.b.disk.page?.copy, "inconsistent");
+  sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
+  runTo(world, 40_000);
+  t.match(statusOf(world, "a"), { running: true }, "an operator may accept the loss");
+  t.equal(world.hosts.b.disk.page?.copy, "in-sync");
   t.end();
 });
