@@ -55,7 +55,7 @@ function followGroup(onFileEnd) {
 }
 
 /** tap's default timeout for a file, in seconds. */
-const TIMEOUT = { long: 5_400, other: 1_200 };
+const TIMEOUT = { long: 10_800, other: 1_200 };
 /** A file that ignores its timeout is killed this many seconds later. */
 const GRACE = 300;
 

@@ -29,7 +29,8 @@ const APPLICATIONS = [
   { name: "gitea", cells: 10, control: "crash/db" },
   { name: "celery", cells: 15, control: "restart/worker", weak: ["full/flower", "full/worker"] },
 ];
-const TIMEOUT_MS = 1_800_000;
+/** Each of Celery's cells watches 70 s for a job's late copy, so its table takes over half an hour. */
+const TIMEOUT_MS = 3_600_000;
 
 const archive = process.env["FAULTLINE_APPLICATIONS"];
 const skip = skipWithoutDocker || (archive === undefined && "needs .ci/fetch-applications");
