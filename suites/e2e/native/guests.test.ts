@@ -67,7 +67,10 @@ await fullSizeTest(
     t.same(problemsOf(always), []);
     t.equal(always.lost.acknowledged, 0);
     t.equal(never.verdict, "fail");
-    t.ok(never.lost.acknowledged > 0);
+    // If ext4 commits the file's size just before the crash, Redis refuses the zeros at its end.
+    const start = never.checks.find(({ name }) => name === "guest-start");
+    if (start?.verdict === "fail") t.match(start.why, "Bad file format reading the append only");
+    else t.ok(never.lost.acknowledged > 0);
     t.match(
       never.checks.find(({ name }) => name === "file-system"),
       { verdict: "pass" },
