@@ -93,7 +93,7 @@ export function noSilentDivergence(hosts: readonly HostView[], keys: Iterable<Bl
 }
 
 /** A torn first write is never read, so it is not a difference. */
-function readsEqual(hosts: readonly HostView[], key: BlockKey): boolean {
+export function readsEqual(hosts: readonly HostView[], key: BlockKey): boolean {
   const [sum, ...others] = hosts.map(({ image }) => image.sumRead(key));
   return others.every((other) => other === sum);
 }

@@ -8,7 +8,7 @@ import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
 import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
-import type { Reach } from "./copies.ts";
+import { type Reach, readsEqual } from "./copies.ts";
 import { DamageWatch } from "./damage.ts";
 import { type BlockKey, DiskImage, keyOf } from "./disk-image.ts";
 import { HeldWrites, type Submitted } from "./held-writes.ts";
@@ -151,13 +151,15 @@ export function compareCopies(
 
 /**
  * Trusts a damaged copy again. Call it only while the disks match. The copy's host must have opened
- * it first, because reverted intents can overwrite newer blocks with older ones.
+ * it first, because reverted intents can overwrite newer blocks with older ones. Its blocks must
+ * also read the same, which bytes without their checksum entry do not.
  */
 export function adoptEqualCopies(hosts: readonly Watched[]): void {
   if (hosts.every(({ isUntrusted }) => isUntrusted)) return;
-  for (const host of hosts) {
+  for (const host of hosts.filter(({ isUntrusted }) => isUntrusted)) {
     const isOpened = host.host.core() !== null;
-    if (isOpened && host.image.page()?.copy === "in-sync") host.isUntrusted = false;
+    if (!isOpened || host.image.page()?.copy !== "in-sync") continue;
+    if ([...host.image.blocks()].every((key) => readsEqual(hosts, key))) host.isUntrusted = false;
   }
 }
 
