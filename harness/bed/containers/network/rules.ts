@@ -82,6 +82,8 @@ export function routeRules(routes: readonly Route[]): string {
       `-A PROXIED ${ends} -m conntrack ${isNoEcho} ${counted("proxied", peer)}`,
       // The sender repeats its SYN, and by then the port has a proxy.
       `-A PEERS -s ${from} -p tcp --syn ${LISTENS} -j DROP`,
+      // Left to the kernel, it would reach a listener that has begun since the rule above.
+      `-A PEERS -s ${from} -p tcp --syn -j REJECT --reject-with tcp-reset`,
       `-A PEERS -s ${from} ${ESTABLISHED} ${counted("direct", peer)}`,
       `-A PEERS -s ${from} -p udp ${counted("udp", peer)}`,
       `-A PEERS -s ${from} -j ACCEPT`,
