@@ -86,7 +86,8 @@ async function promoteSetting(t: Test, lost: number) {
   const load = await proved(t, shop, SETTING, { skipsPauses: true });
   await load.write(10);
   load.load.phase("fault");
-  return judgePromotions(load, load.skip, [() => titles.splice(titles.length - lost)]);
+  const cut = () => titles.splice(titles.length - lost);
+  return judgePromotions(load, (ms) => load.skip(ms), [cut]);
 }
 
 for (const [name, text] of Object.entries({ "reads by id": BY_ID, COUNT: COUNTED, both: BOTH })) {
