@@ -3,10 +3,10 @@
  * without a fault. Each verdict is held against what was done to the write.
  */
 import t from "tap";
-import { HUNG_AFTER_MS } from "../../../support/hung.ts";
-import { sampled } from "../../../support/size.ts";
-import { type Order, Orders } from "../../workload/requests/orders.ts";
-import type { Reply } from "../../workload/requests/shop.ts";
+import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { sampled } from "../../support/size.ts";
+import { type Order, Orders } from "../workload/requests/orders.ts";
+import type { Reply } from "../workload/requests/shop.ts";
 
 t.setTimeout(HUNG_AFTER_MS);
 
