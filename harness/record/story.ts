@@ -39,6 +39,8 @@ export interface Story {
   readonly undone?: readonly { readonly lines: readonly string[]; readonly above: string }[];
   /** The `@allow` line that would settle the finding, and the lines above which it belongs. */
   readonly allow?: { readonly line: string; readonly above: readonly string[] };
+  /** The `@ignore` lines that the finding needs, besides any `@allow`, and the read of each. */
+  readonly ignore?: readonly { readonly lines: readonly string[]; readonly above: string }[];
   /** How many other writes have this finding, and the first of them. */
   readonly otherCount: number;
   readonly others: readonly {
@@ -77,6 +79,7 @@ export const storySchema: v.GenericSchema<Story> = v.object({
   remedy: text,
   undone: v.exactOptional(v.array(v.object({ lines: v.array(text), above: text }))),
   allow: v.exactOptional(v.object({ line: text, above: v.array(text) })),
+  ignore: v.exactOptional(v.array(v.object({ lines: v.array(text), above: text }))),
   otherCount: v.number(),
   others: v.array(v.object({ id: text, state: text, timing: text })),
   log: v.array(v.object({ source: text, text, isAfter: v.boolean() })),

@@ -39,3 +39,19 @@ export function idsIn(text: string): number[] {
 export function withIdMasked(text: string, id: number): string {
   return text.replace(NUMBER, (number) => (Number(number) === id ? ID_MASK : number));
 }
+
+/** The text with every id of this process masked. */
+export function withIdsMasked(text: string): string {
+  if (!/\d{10}/.test(text)) return text;
+  return text.replace(NUMBER, (number) => (idsIn(number).length > 0 ? ID_MASK : number));
+}
+
+/** Ids that share their first four digits are this many. */
+const BLOCK = 1_000_000;
+
+/** The first four digits of every id. They stay the same for at least a million writes. */
+export function idPrefixes(): readonly string[] {
+  const first = Math.floor(START / BLOCK);
+  const last = Math.max(first + 1, Math.floor(lastId / BLOCK));
+  return Array.from({ length: last - first + 1 }, (_, index) => `${first + index}`);
+}
