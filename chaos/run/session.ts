@@ -13,7 +13,6 @@ import { isNative } from "../../harness/guests/guest.ts";
 import { guestOf } from "../../harness/guests/registry.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { eventsNamed } from "../../harness/record/events.ts";
-import type { RepeatFault } from "../../harness/rig/client.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -34,7 +33,6 @@ import { describeHosts } from "./steps/converge.ts";
 import { awaitApplication, awaitMembers, writeBack } from "./steps/guest-up.ts";
 import { Injections } from "./steps/injections.ts";
 import { awaitRecovery, withObservedDeadline } from "./steps/recovery.ts";
-import { closeEvents, repeatFault, stepToRepeat } from "./steps/repeat-fault.ts";
 import { rehearseCrowd } from "./steps/series.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./steps/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
@@ -214,20 +212,14 @@ export class RunSession {
     const lastFaultAt = faultSpansOf(rig.events()).at(-1)?.to;
     await injections.healAll();
     const onWait = (line: string): void => onProgress(line, true);
-    let closing: Promise<void> | undefined;
-    const close = (): Promise<void> => {
-      closing ??= this.#examineEnd(hasFaultPhase, { ...audit, mustBeEqual }, ofSuite);
-      return closing;
-    };
-    const repeat = hasConverged ? this.#repeaterAfter(close) : undefined;
     if (hasConverged || (await this.#untilGuestRuns())) {
       const deadline = rig.now() + finalReadsUs(plan.topology);
-      await this.#workload?.finish(deadline, onWait, lastFaultAt, repeat);
+      await this.#workload?.finish(deadline, onWait, lastFaultAt);
     } else {
       onWait("nothing can be read back: the guest does not start");
       await this.#workload?.stop?.();
     }
-    await close();
+    await this.#examineEnd(hasFaultPhase, { ...audit, mustBeEqual }, ofSuite);
   }
 
   async #examineEnd(
@@ -243,22 +235,6 @@ export class RunSession {
     await recordAudit(rig, { ...audit, name: "divergence-at-end" });
     if (rig.examine !== undefined) onProgress("comparing the copies");
     await examineNodes(rig, plan, ofSuite);
-  }
-
-  /** @param close collects the rest of the evidence, which must not see the repeated fault */
-  #repeaterAfter(close: () => Promise<void>): RepeatFault | undefined {
-    const step = this.rig.real === undefined ? undefined : stepToRepeat(this);
-    if (step === undefined) return undefined;
-    let isClosed = false;
-    return async () => {
-      if (!isClosed) {
-        await close();
-        isClosed = true;
-        this.record.follow(closeEvents(this.unguardedRig));
-        await this.rig.release();
-      }
-      return repeatFault(this, step);
-    };
   }
 
   /**

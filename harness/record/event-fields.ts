@@ -96,6 +96,7 @@ interface HarnessEvents {
   /** A search ended this run before its final checks. */
   "cut-short": { by: "time-limit" | "interrupt" };
   "handed-over": None;
+  /** Only in stored runs: their read-back injected the last fault again, without load. */
   "fault-repeated": None;
   /** The result of a checker that an adapter or a suite added. */
   check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };

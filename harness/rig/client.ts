@@ -177,12 +177,8 @@ export interface Workload {
     deadline: Micros,
     onProgress?: (line: string) => void,
     lastFaultAt?: Micros,
-    repeatFault?: RepeatFault,
   ): Promise<void>;
 }
-
-/** As that of an `Endpoint`. It rejects if the run is interrupted or broken. */
-export type RepeatFault = () => Promise<boolean>;
 
 /** Lets a run check its history while the load continues. */
 export interface LiveHistory {

@@ -100,11 +100,6 @@ export interface Endpoint {
   readonly tunnel?: ((to: Address) => Socket) | undefined;
   /** Present if the system is a compose file, or a part of one. */
   readonly services?: Services | undefined;
-  /**
-   * Injects the run's last fault once more, and resolves once the system has recovered. Call it only
-   * in the read-back. The run's figures leave that fault out. False if it could not be done.
-   */
-  readonly repeatFault?: (() => Promise<boolean>) | undefined;
   /** Present if the servers and their data may outlive the run. */
   readonly deployment?: ReusableDeployment | undefined;
 }

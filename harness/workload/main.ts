@@ -6,8 +6,8 @@
  * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault`,
  * `slow-down`, `crowd on`, `crowd off`, `lone <command>`, `drain <deadline>` or
  * `finish <deadline> [<last fault>]` (run clock, microseconds). Until the clients are ready,
- * `replied <time>` gives the last reply that a switch has seen. `repeated true` or
- * `repeated false` answers `repeatFault`. EOF means that the harness is gone.
+ * `replied <time>` gives the last reply that a switch has seen. EOF means that the harness is
+ * gone.
  *
  * stdout has one JSON document per line. The probe is the client that measures downtime.
  * - `{"ready":true}` once the application in the VM has replied at every site
@@ -16,7 +16,6 @@
  * - `{"secret":pattern}` as soon as it learns of one, also before `ready`
  * - `{"drained":true}` after `drain`, once no operation is in flight or the deadline has passed
  * - `{"finishing":true}` every second from `finish` on
- * - `{"repeatFault":true}` if the read-back wants the last fault once more
  * - `{"progress":line}` while a request file waits for its application, and during a long read-back
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
  *   workload is broken
@@ -166,17 +165,9 @@ function crash(error: unknown): never {
 }
 
 let lastReplyAt = 0;
-let onRepeated: (isDone: boolean) => void = () => undefined;
 
 function takeReply(at: number): void {
   lastReplyAt = at;
-}
-
-function repeatFault(): Promise<boolean> {
-  tell({ repeatFault: true });
-  return new Promise((resolve) => {
-    onRepeated = resolve;
-  });
 }
 
 /** Null after an error, which `onError` has been told. */
@@ -238,7 +229,7 @@ async function main(): Promise<void> {
     lastFaultAt?: number,
   ): Promise<void> {
     setInterval(() => tell({ finishing: true }), HEARTBEAT_MS);
-    await running.finish(deadline, (progress) => tell({ progress }), lastFaultAt, repeatFault);
+    await running.finish(deadline, (progress) => tell({ progress }), lastFaultAt);
     clearInterval(telling);
     history.close();
     tell({ done: true, operations: recorder.counts() }, () => process.exit(0));
@@ -252,7 +243,6 @@ async function main(): Promise<void> {
       if (lone !== undefined) return workload?.lone(lone);
       const [word = "", argument = "", lastFault] = line.trim().split(/\s+/);
       const deadline = Number(argument);
-      if (word === "repeated") return onRepeated(argument === "true");
       if (word === "replied") return takeReply(Number(argument));
       const isPhase = word === "phase" && (argument === "calm" || argument === "fault");
       const hasDeadline = argument !== "" && Number.isSafeInteger(deadline);

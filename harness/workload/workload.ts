@@ -8,7 +8,7 @@
  * - A seat is where one client connects, together with the recorder of its operations.
  */
 import type { KeyRead, Micros } from "../record/types.ts";
-import type { LoneCommand, ProbeStatus, RepeatFault } from "../rig/client.ts";
+import type { LoneCommand, ProbeStatus } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -60,7 +60,6 @@ export interface LoadOptions {
 }
 
 const LIVE_MAX = 8_000;
-const NOT_REPEATED: RepeatFault = () => Promise.resolve(false);
 
 type Space = KeySpace<Endpoint> & {
   readonly scripts: Scripts | null;
@@ -89,7 +88,6 @@ export class RunningLoad implements Workload {
   /** Connections of the set-up and the read-back. */
   readonly #bulks: Bulk[] = [];
   #lag: LagMeter | null = null;
-  #repeatFault = NOT_REPEATED;
   #isFaultWindow = false;
   #isClosed = false;
 
@@ -225,7 +223,6 @@ export class RunningLoad implements Workload {
     due: Micros,
     onProgress?: (line: string) => void,
     lastFaultAt?: Micros,
-    repeatFault = NOT_REPEATED,
   ): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
@@ -243,12 +240,6 @@ export class RunningLoad implements Workload {
       this.#bulks.push(...readings.map(({ bulk }) => bulk));
       const by = { deadline: renewed, patienceUs, isClosed };
       renewed = await readBack(clock, readings, by, onProgress);
-    };
-    this.#repeatFault = async () => {
-      // What still measures must not see the fault.
-      await endIdleClients(clock, this.#idle.splice(0), clock.now() + patienceUs, isClosed);
-      this.#lag?.stop();
-      return repeatFault();
     };
     for (const { requests, places } of this.#spaces)
       await requests?.readBack(places[0].recorder.slot(), onProgress, lastFaultAt);
@@ -288,8 +279,7 @@ export class RunningLoad implements Workload {
   #withRequests(space: KeySpace<Endpoint>): Space {
     const { spec, clock, earlierSetup } = this.#options;
     const [place] = space.places;
-    const target = { ...place.target, repeatFault: () => this.#repeatFault() };
-    const setting = { ...spec, ...place, target, clock, earlierSetup };
+    const setting = { ...spec, ...place, clock, earlierSetup };
     return { ...space, scripts: null, requests: traitsOf(spec.workload).requests?.open(setting) };
   }
 

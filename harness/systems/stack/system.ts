@@ -42,7 +42,6 @@ import { containerFaults } from "./container-faults.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";
 import { lateJobsAmong, possibleJobs } from "./jobs.ts";
-import { awaitingOrigins } from "./repeated-fault.ts";
 import { StackServers } from "./servers.ts";
 import { optionsOf } from "./setup/options.ts";
 import {
@@ -208,8 +207,7 @@ export class StackSystem {
       ? nodesNamed(this.#stack, behindPublished(this.#stack, origin).address)
       : [];
     if (receiver !== undefined) bed.report("write-receiver", { service: receiver.name });
-    const started = await this.#clients.rigMembers().startWorkload(spec, onProgress);
-    const load = awaitingOrigins(started, spec, { bed, stack: this.#stack });
+    const load = await this.#clients.rigMembers().startWorkload(spec, onProgress);
     this.#possibleJobs = this.#possibleJobs.filter(
       ({ name }) => !bed.containers.of(name).isFinished,
     );

@@ -14,7 +14,7 @@ import { readLines } from "../../bed/process/lines.ts";
 import { nameOfExit } from "../../bed/process/ready.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import type { Micros } from "../../record/types.ts";
-import type { ProbeStatus, RepeatFault } from "../../rig/client.ts";
+import type { ProbeStatus } from "../../rig/client.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { addSecretPattern } from "../../support/secrets.ts";
@@ -65,7 +65,6 @@ const LineSchema = v.union([
   v.object({ drained: v.literal(true) }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
-  v.object({ repeatFault: v.literal(true) }),
   v.object({ progress: v.string() }),
   v.object({ secret: v.object({ source: v.string(), flags: v.string() }) }),
   v.object({ failed: v.string(), hint: v.string(), code: v.optional(v.string()) }),
@@ -150,8 +149,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       await within(received.drained, spanMs, () => failed(child, "it did not stop its load"));
     },
-    async finish(deadline, onProgress, lastFaultAt, repeatFault) {
-      received.repeatFault = repeatFault;
+    async finish(deadline, onProgress, lastFaultAt) {
       if (onProgress !== undefined) received.onProgress = onProgress;
       child.stdin.write(`finish ${deadline} ${Math.round(lastFaultAt ?? clock.now())}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
@@ -186,17 +184,12 @@ function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions
     probeTimeoutMs: undefined as number | undefined,
     probeStatus: null as ProbeStatus | null,
     onProgress,
-    repeatFault: undefined as RepeatFault | undefined,
     ready: ready.promise,
     drained: drained.promise,
     done: done.promise,
   };
   const fail = (why: string): void => {
     for (const waiting of [ready, drained, done]) waiting.reject(failed(child, why));
-  };
-  const repeatFault = async (): Promise<void> => {
-    const isDone = (await received.repeatFault?.()) ?? false;
-    child.stdin.write(`repeated ${isDone}\n`);
   };
   const onLine = (text: string): void => {
     const line = parseWith(LineSchema, text);
@@ -211,7 +204,6 @@ function listen(child: Child, { onChange, onError, onProgress }: WorkloadOptions
     if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
     if ("drained" in line.value) drained.resolve();
     if ("finishing" in line.value) received.heartbeats += 1;
-    if ("repeatFault" in line.value) repeatFault().catch(done.reject);
     if ("secret" in line.value) addSecretPattern(line.value.secret);
     if ("progress" in line.value) received.onProgress?.(line.value.progress);
     if ("failed" in line.value) {

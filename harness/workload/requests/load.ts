@@ -279,7 +279,6 @@ export class RequestLoad {
       ...times,
       beforeFaults: writer.beforeFaults,
       load: () => writer.sent.map((write) => asLoadWrite(write, readBack)),
-      repeatFault: this.#setting.target.repeatFault,
       onProgress,
       onWait: (leftMs, what) => readBack.reportWait(leftMs, what),
     });

@@ -5,7 +5,6 @@
 import {
   batchesOf,
   CONTROLS_NEEDED,
-  startGainsOf,
   type Total,
   totalsOf,
   variantsOf,
@@ -14,7 +13,6 @@ import {
 import {
   type Findings,
   findingsOf,
-  isEmpty,
   isSettled,
   type LoadWrite,
 } from "../../../check/totals/findings.ts";
@@ -41,7 +39,6 @@ export interface FinalSetting {
   readonly readyMs: number;
   readonly lastFaultMs: number;
   readonly loadMs: number;
-  readonly repeatFault: (() => Promise<boolean>) | undefined;
   readonly onProgress: (line: string) => void;
   readonly onWait: (leftMs: number, what: string) => void;
 }
@@ -121,9 +118,6 @@ export class FinalTotals {
     this.#controls.push(["start", await this.#counter.snapshot()]);
     await this.#sampleBatches();
     if (isDue()) await this.#watchIdle(hasWorsened);
-    const { checked, agreed } = this.#findings;
-    if (isDue() && (isEmpty(agreed) || checked.some(({ isOver }) => isOver)))
-      await this.#repeatFaults();
   }
 
   #recordedWith(further: readonly Entry[]): RecordedTotals {
@@ -270,34 +264,5 @@ export class FinalTotals {
     }
     this.#controls.push(["start", await this.#counter.snapshot()]);
     await this.#watchIdle(true);
-  }
-
-  /** A second fault, after more writes, tells a start's own rows from work that it repeats. */
-  async #repeatFaults(): Promise<void> {
-    const reader = this.#reader;
-    const { repeatFault, readyMs, proof, onProgress } = this.#setting;
-    const quietMs = Math.max(QUIET_MS, proof.lagMs);
-    const distance = distanceOf(this.#findings);
-    const fault = async (): Promise<void> => {
-      if (!(await repeatFault?.())) return;
-      // Only a reply shows that the application has started.
-      await writeSome({ ...reader, lagMs: Math.max(readyMs, reader.lagMs) }, 1);
-      const hasGained = (snapshot: Snapshot): boolean =>
-        totalsOf(this.#recordedWith([["fault", snapshot]]), this.#counter.reads).some(
-          (total) => total.step && (startGainsOf(total).at(-1) ?? 0) > 0,
-        );
-      const untilMs = reader.now() + reader.lagMs;
-      await this.#counter.awaitRest({ quietMs: reader.lagMs, untilMs, isDone: hasGained });
-      await this.#countAfter("fault", quietMs);
-    };
-    if (repeatFault !== undefined)
-      onProgress("repeating a fault without load, to see what it adds");
-    await fault();
-    if (distanceOf(this.#findings) >= distance) return;
-    const gain = Math.max(...this.#totals.flatMap((it) => (it.step ? startGainsOf(it) : [])));
-    const untilMs = reader.now() + restLimitMsOf(reader);
-    await writeTogether(reader, Math.ceil(2 * gain) + secondBatchOf(reader), untilMs);
-    await this.#countAfter("writes", quietMs);
-    await fault();
   }
 }

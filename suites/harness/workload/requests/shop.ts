@@ -92,21 +92,13 @@ interface Setting {
   readonly hasServices?: boolean;
   /** Where COUNT and EXEC go. */
   readonly services?: Endpoint["services"];
-  readonly repeatFault?: Endpoint["repeatFault"];
   /** Hides the secrets of the system, as those of a compose file. */
   readonly redact?: (text: string) => string;
 }
 
 /** The load after its proof. */
 export async function proved(t: Test, shop: Shop, text: string, setting: Setting = {}) {
-  const {
-    copy,
-    services,
-    repeatFault,
-    redact = String,
-    skipsPauses = false,
-    readyMs = 0,
-  } = setting;
+  const { copy, services, redact = String, skipsPauses = false, readyMs = 0 } = setting;
   const startCopy = async () => {
     const port = await (copy ?? shop).listen(t);
     return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
@@ -114,7 +106,7 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
   const deployment = { identity: shop, redact, ...(copy && { startCopy }) };
   const port = await shop.listen(t);
   const tunnel = setting.hasServices && { tunnel: () => connect(port, "127.0.0.1") };
-  const target = { ...endpointOf(port), ...tunnel, deployment, services, repeatFault };
+  const target = { ...endpointOf(port), ...tunnel, deployment, services };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const nextRun = () => startRun(t, file, target, setting);
   // Another process has its own copy of the file, and knows the deployment only by its setup.

@@ -81,16 +81,11 @@ export async function counting(
     return { status: 0, stdout: Buffer.from(lines.join("\n")), stderr: "" };
   };
   const services = { run, inspect: async () => ({ kind: "absent" }) as const };
-  const repeatFault = async () => {
-    store.repeatedFaults += 1;
-    store.restart();
-    return true;
-  };
   const onSkip = (ms: number) => {
     skippedMs += ms;
   };
   const { probePeriodMs } = store;
-  const setting = { services, repeatFault, drainMs, skipsPauses: true, onSkip, probePeriodMs };
+  const setting = { services, drainMs, skipsPauses: true, onSkip, probePeriodMs };
   const load = await proved(t, shop, text, setting);
   const provedMs = skippedMs;
   const pass = (ms: number) => {
