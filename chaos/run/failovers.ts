@@ -8,7 +8,8 @@ import type { Evidence } from "./verdict/evidence.ts";
 import type { Judged } from "./verdict/facts.ts";
 
 /** Adds nothing unless the plan is a series, and its history could be read. */
-export function withInterruptions(judged: Judged, { plan, lines, events }: Evidence): Judged {
+export function withInterruptions(judged: Judged, evidence: Evidence): Judged {
+  const { plan, lines, events, storedFindings } = evidence;
   if (plan.failovers === undefined || judged.checks.some(({ name }) => name === "history"))
     return judged;
   const all = allOperationsOf(lines);
@@ -28,5 +29,6 @@ export function withInterruptions(judged: Judged, { plan, lines, events }: Evide
       ...(hasMissedAim(fault, ofAims) && { hasMissedAim: true as const }),
     }));
   const own = operations.length < all.length ? { hasOwnOperations: true as const } : {};
-  return { ...judged, failovers: { planned: faults.length, each, ...own } };
+  const counted = { ...judged, failovers: { planned: faults.length, each, ...own } };
+  return storedFindings?.figuresIn(counted) ?? counted;
 }

@@ -11,6 +11,7 @@ import { worstVerdict } from "../../harness/check/verdict.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import { isFields } from "../../harness/record/parse.ts";
 import {
+  type HistoryFile,
   readDocument,
   readEvents,
   readHistory,
@@ -26,6 +27,8 @@ import type {
   Gates,
   VerdictDocument,
 } from "../../harness/record/types.ts";
+import { withBlankReadBack } from "../../harness/record/upgrade/requests.ts";
+import { StoredFindings } from "../../harness/record/upgrade/stored-findings.ts";
 import { comparableVerdict } from "../../harness/record/upgrade/verdict.ts";
 import { checkSchema } from "../../harness/record/verdict-file.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -61,7 +64,7 @@ export function recheckRun(path: string, given: string): Recheck {
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
   const setup = setupIn(path, plan);
-  const evidence = evidenceOf({ plan, setup, lines: history.lines, events: events.lines });
+  const evidence = evidenceOf({ plan, setup, ...seenIn(history, verdictPath), events: events.lines });
   const isWhole = hasFinished(evidence, stored.document?.["replay"]) && !stored.isUnfinished;
   const judged = isWhole
     ? withInterruptions(judge(evidence, checkersOf(plan)), evidence)
@@ -125,7 +128,17 @@ function evidenceIn(folder: string): Evidence {
   const historyPath = join(folder, RUN_FILES.history);
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(folder, RUN_FILES.events)).lines;
-  return evidenceOf({ plan, setup: setupIn(folder, plan), lines: history.lines, events });
+  const seen = seenIn(history, join(folder, RUN_FILES.verdict));
+  return evidenceOf({ plan, setup: setupIn(folder, plan), ...seen, events });
+}
+
+function seenIn(
+  { lines, hasDroppedReadBack }: HistoryFile,
+  verdictPath: string,
+): Pick<Evidence, "lines" | "storedFindings"> {
+  if (hasDroppedReadBack !== true) return { lines };
+  const storedFindings = new StoredFindings(storedIn(verdictPath).document);
+  return { lines: withBlankReadBack(lines), storedFindings };
 }
 
 /** Today's definitions stand in if the record has none, or that of another plan. */

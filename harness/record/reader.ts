@@ -31,30 +31,28 @@ export interface RecordFile<Line> {
   readonly truncated: Truncation | null;
 }
 
+export interface HistoryFile extends RecordFile<HistoryLine> {
+  /** The door has dropped the details of a request file's read-back. */
+  readonly hasDroppedReadBack?: true;
+}
+
 /**
- * Lines of a history one by one, the header first. Memory holds one line and one chunk, unless the
- * door holds lines back.
+ * Lines of a history one by one, the header first. Memory holds one line and one chunk.
  *
  * @throws HarnessError BAD_RECORD naming file and line
  */
-export function* historyLines(path: string): Generator<HistoryLine, Truncation | null> {
-  const door = new HistoryDoor(path);
+export function* historyLines(path: string, door = new HistoryDoor(path)): Generator<HistoryLine, Truncation | null> {
   let count = 0;
-  const parse = (value: unknown): Parsed<HistoryLine | null> => {
+  const parse = (value: unknown): Parsed<HistoryLine> => {
     count += 1;
     if (!isFields(value) || (value["type"] === "header") === (count === 1))
       return door.admit(value);
     const why = count === 1 ? "the first line must be the header" : "a second header";
     return { ok: false, why };
   };
-  try {
-    const truncated = yield* parsedLines(path, parse);
-    if (count === 0) throw badRecord(path, 1, "expected a header line, found no complete line");
-    return truncated;
-  } finally {
-    // A report shows the lines before a damaged one.
-    yield* door.release();
-  }
+  const truncated = yield* parsedLines(path, parse);
+  if (count === 0) throw badRecord(path, 1, "expected a header line, found no complete line");
+  return truncated;
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
@@ -68,8 +66,10 @@ export function* eventLines(path: string): Generator<RunEvent, Truncation | null
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */
-export function readHistory(path: string): RecordFile<HistoryLine> {
-  return collect(historyLines(path));
+export function readHistory(path: string): HistoryFile {
+  const door = new HistoryDoor(path);
+  const file = collect(historyLines(path, door));
+  return door.hasDroppedReadBack ? { ...file, hasDroppedReadBack: true } : file;
 }
 
 /** @throws HarnessError BAD_RECORD naming file and line */

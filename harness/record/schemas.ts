@@ -1,7 +1,7 @@
 /** The versions of the stored formats. `upgrade/` brings each lower version up to these. */
 import { HarnessError } from "../support/errors.ts";
 
-export const HISTORY_SCHEMA = 2;
+export const HISTORY_SCHEMA = 3;
 export const EVENTS_SCHEMA = 2;
 export const SWEEP_SCHEMA = 2;
 export const VERDICT_SCHEMA = 2;

@@ -52,6 +52,8 @@ export interface CheckResult {
   readonly rule?: string;
   /** The run gave the check nothing to judge. A verdict lists it under `notJudged`. */
   readonly isSkipped?: true;
+  /** The record lacks its evidence, so the result is that of the stored verdict. */
+  readonly isTakenOver?: true;
   /** The transactions behind a failed isolation check. */
   readonly cycle?: readonly CycleStep[];
 }

@@ -26,6 +26,7 @@ export const checkSchema = v.object({
   ...findingSchema.entries,
   code: v.exactOptional(v.picklist(CHECK_CODES)),
   rule: v.exactOptional(text),
+  isTakenOver: v.exactOptional(v.literal(true)),
   concern: v.exactOptional(v.picklist(CONCERNS)),
   excuse: v.exactOptional(v.picklist(EXCUSES)),
 });

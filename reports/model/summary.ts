@@ -136,6 +136,12 @@ function unjudged(document: VerdictDocument): readonly Fact[] {
   });
 }
 
+function takenOver({ checks }: VerdictDocument): readonly Fact[] {
+  const names = checks.flatMap(({ name, isTakenOver }) => (isTakenOver ? name : []));
+  const detail = "from the stored verdict, since this read-back cannot be checked again";
+  return names.length === 0 ? [] : [{ label: "taken over", value: names.join(", "), detail }];
+}
+
 function warningsOf(document: VerdictDocument): readonly Fact[] {
   const { system, intendedOutage } = document;
   return [
@@ -144,6 +150,7 @@ function warningsOf(document: VerdictDocument): readonly Fact[] {
     ...optional("warning", document.overload, "unknown"),
     ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
     ...expectedViolations(document),
+    ...takenOver(document),
     ...document.checks.flatMap(({ code, why }) =>
       optional("allowed", code === "allowed" ? why : undefined, "unknown"),
     ),

@@ -9,6 +9,7 @@ import { numberField, textField } from "../../../harness/check/shared/events.ts"
 import type { TimedStep } from "../../../harness/check/timeline/record.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../../harness/record/types.ts";
+import type { StoredFindings } from "../../../harness/record/upgrade/stored-findings.ts";
 import type { ProcessExit, SiteName } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
@@ -32,6 +33,8 @@ export interface Seen {
 export interface Recorded extends Seen {
   readonly plan: Plan;
   readonly setup: Setup;
+  /** Set if the history lacks the evidence for the data checks of its request file. */
+  readonly storedFindings?: StoredFindings | undefined;
 }
 
 export interface TakenStep extends InjectedFault, TimedStep {
@@ -73,7 +76,7 @@ export interface Evidence extends Recorded {
 
 /** @throws HarnessError BAD_RECORD for an event without the fields it must have */
 export function evidenceOf(recorded: Recorded, isUnfinished = false): Evidence {
-  const { plan, setup, lines, events: reported } = recorded;
+  const { plan, setup, lines, events: reported, storedFindings } = recorded;
   const end = reported.findIndex(
     ({ source, what }) => source === "harness" && what === HANDED_OVER,
   );
@@ -89,6 +92,7 @@ export function evidenceOf(recorded: Recorded, isUnfinished = false): Evidence {
     plan,
     // The hosts decide this after the plan. KVM's times are real, and excuse nothing.
     setup: acceleratorIn(events) === "kvm" ? { ...setup, isEmulated: false } : setup,
+    storedFindings,
     isUnfinished,
     lines,
     events,

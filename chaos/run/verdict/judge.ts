@@ -60,21 +60,30 @@ function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
   );
   const settled = settle(findings, run);
   const figures = { ...facts.figures, checks: settled.map(({ result }) => result) };
-  const limits = gatesOfRun(facts.plan, figures, facts.setup.level);
+  const limits = gatesOfRun(facts.plan, withStoredFindings(figures, evidence), facts.setup.level);
   const gates = limits.map((gate) => settleGate(gate, run));
   const checks = entries.flatMap(({ name }) => {
     const results = settled.flatMap(({ checker, result }) => (checker === name ? result : []));
     if (name !== "expectations") return results;
     return [...sumUpExpectations(results), ...checkGates(gates, violationIn(facts) && STOPPED)];
   });
-  return {
+  const found = {
     ...system,
     ...facts.figures,
     ...(gates.length === 0 ? {} : { gates }),
     ...storiesIn(facts, checks),
-    verdict: composeVerdict(checks),
     checks,
   };
+  const judged = withStoredFindings(found, evidence);
+  return { ...judged, verdict: composeVerdict(judged.checks) };
+}
+
+function withStoredFindings<Run extends Omit<Judged, "verdict">>(
+  run: Run,
+  { storedFindings, vm }: Evidence,
+): Run {
+  if (storedFindings === undefined) return run;
+  return { ...storedFindings.figuresIn(run, vm), checks: storedFindings.checksIn(run.checks, vm) };
 }
 
 function storiesIn(
@@ -90,14 +99,14 @@ interface Part extends Judged {
 }
 
 function judgeByVm(evidence: Evidence, checkers: OwnCheckers): Judged {
-  const { setup, lines, events, isUnfinished } = evidence;
+  const { setup, lines, events, isUnfinished, storedFindings } = evidence;
   // The plan names the VMs: one that is missing from the record must not pass unnoticed.
   const { vms } = setup.topology;
   if (vms === undefined)
     return judgeOneVm({ ...evidence, plan: planOfVm(evidence, vmName(0)) }, checkers);
   const parts = vms.map((vm): Part => {
     const own = events.filter((event) => concerns(event, vm));
-    const seen = { lines: [...linesOfVm(lines, vm)], events: own };
+    const seen = { lines: [...linesOfVm(lines, vm)], events: own, storedFindings };
     const part = evidenceOf({ ...seen, setup, plan: planOfVm(evidence, vm) }, isUnfinished);
     return { vm, ...judgeOneVm({ ...part, vm, eventsOfAllVms: events }, checkers) };
   });
@@ -107,14 +116,15 @@ function judgeByVm(evidence: Evidence, checkers: OwnCheckers): Judged {
   const findings = own.checks.map((result) => ({ checker: "system", result }));
   const settled = settle(findings, { ...evidence, timeline: timelineOf(evidence) });
   const ofSystem = settled.map(({ result }) => result);
-  return {
+  const merged = {
     ...worstOf(parts),
     ...totalsOf(parts),
     ...own,
     checks: [...checks, ...ofSystem],
-    verdict: composeVerdict([...checks, ...ofSystem]),
     vms: parts.map((part) => summaryOf(part, setup)),
   };
+  const judged = withStoredFindings(merged, evidence);
+  return { ...judged, verdict: composeVerdict(judged.checks) };
 }
 
 function planOfVm({ plan, setup }: Evidence, vm: string): Plan {

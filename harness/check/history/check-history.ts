@@ -7,6 +7,7 @@ import type { Truncation } from "../../record/reader.ts";
 import type { CheckResult } from "../../record/types.ts";
 import { UsageError } from "../../support/usage-error.ts";
 import { runChecker } from "../checker.ts";
+import { uncheckable } from "../../record/upgrade/stored-findings.ts";
 import { checkDurability } from "../durability/durability.ts";
 import { checkRequestFile } from "../durability/request-file.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";
@@ -77,6 +78,7 @@ function checkKeys(
   options: HistoryOptions,
   hasReadBack: boolean,
 ): readonly CheckResult[] {
+  if (history.hasDroppedReadBack) return [uncheckable("durability", "check the run's folder")];
   const other = history.operations.find((operation) => !isKeyValue(operation))?.workload;
   const why = `the operations of the workload ${other} were not checked: use --model, or check the run's folder`;
   const operations = history.operations.filter(isKeyValue);

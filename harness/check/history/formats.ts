@@ -20,6 +20,7 @@ export interface History {
   readonly truncated: Truncation | null;
   /** Set if the history may follow an unsupported model. It is thrown in place of a failure. */
   readonly doubt?: HarnessError;
+  readonly hasDroppedReadBack?: boolean;
 }
 
 /**
@@ -76,7 +77,7 @@ function parseOwn(text: string, name: string, model?: ModelName): Omit<History, 
   const refusal = (line: number, why: string): Error =>
     isArray ? badHistory(name, null, `element ${line}: ${why}`) : badHistory(name, line, why);
   const door = new HistoryDoor(name);
-  const { lines: current, truncated } = jsonEvents(text, name, (event, line) => {
+  const { lines, truncated } = jsonEvents(text, name, (event, line) => {
     const [type, op, f] = ["type", "op", "f"].map((field) => fieldOf(event, field));
     if (type === "invoke") open.set(op, event);
     const parsed = door.admit(asRecorded(event, open.get(op), implied));
@@ -87,11 +88,11 @@ function parseOwn(text: string, name: string, model?: ModelName): Omit<History, 
     throw refusal(line, count === 1 ? "the first line must be the header" : "a second header");
   });
   if (count === 0 && !isArray) throw badHistory(name, 1, "expected a complete header line");
-  const lines = [...current, ...door.release()];
   const mixed = model === undefined ? null : mixedStores(lines, model);
   if (mixed !== null) throw badHistory(name, null, mixed);
   try {
-    return { operations: allOperationsOf(lines), truncated };
+    const dropped = door.hasDroppedReadBack && { hasDroppedReadBack: true };
+    return { operations: allOperationsOf(lines), truncated, ...dropped };
   } catch (error: unknown) {
     throw error instanceof HarnessError ? badHistory(name, null, error.message) : error;
   }

@@ -1,4 +1,4 @@
-/** Lets `replay` compare a run with a record of schema 1, byte for byte. */
+/** Lets `replay` compare a run with a record of a lower schema, byte for byte. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isFields } from "../parse.ts";
@@ -6,9 +6,10 @@ import { parseJson } from "../reader.ts";
 import { RUN_FILES } from "../run-folder.ts";
 import { EVENTS_SCHEMA, HISTORY_SCHEMA, knownSchema } from "../schemas.ts";
 
-/** How a history and an events file of schema 1 begin, and how they would today. */
+/** How a history and an events file of a lower schema begin, and how they would today. */
 const BEGINNINGS = [
   ['{"type":"header","schema":1,', `{"type":"header","schema":${HISTORY_SCHEMA},`],
+  ['{"type":"header","schema":2,', `{"type":"header","schema":${HISTORY_SCHEMA},`],
   ['{"at":', `{"schema":${EVENTS_SCHEMA},"at":`],
 ] as const;
 

@@ -1,52 +1,46 @@
 /**
  * The door of a history: every reader passes its lines through, and gets today's format. Every
- * release up to 0.12.0 wrote schema 1, and a history without a header counts as such. It differs
- * only in the read-back of a request file. There is one line for each stored line, since messages
- * and `trace` name lines by their numbers.
+ * release up to 0.12.0 wrote schema 1, and a history without a header counts as such. Release
+ * 0.13.0 wrote schema 2. They differ from today's only in the read-back of a request file.
  */
 import type { HistoryLine } from "../history-line.ts";
 import { type Fields, isFields, type Parsed, parseHistoryLine } from "../parse.ts";
 import { HISTORY_SCHEMA, knownSchema } from "../schemas.ts";
-import { OldDetailsReader } from "./request-schema.ts";
-import { type HeldLine, mayBeOfRequestFile, withRestatedRequests } from "./requests.ts";
+import { OldReadBack } from "./requests.ts";
 
 export class HistoryDoor {
   readonly #name: string;
-  readonly #details = new OldDetailsReader();
-  /** The lines from the first write that may be a request file's. */
-  readonly #held: HeldLine[] = [];
+  readonly #readBack = new OldReadBack();
   #isCurrent = false;
 
   constructor(name: string) {
     this.#name = name;
   }
 
+  /** The lines so far had a request file's read-back, without which its data cannot be checked. */
+  get hasDroppedReadBack(): boolean {
+    return this.#readBack.isPresent;
+  }
+
   /**
-   * Validates the next line. Its value is null if the door holds it back for `release`.
+   * Validates the next line.
    *
    * @throws HarnessError BAD_RECORD if a newer release wrote the history
    */
-  admit(value: unknown): Parsed<HistoryLine | null> {
+  admit(value: unknown): Parsed<HistoryLine> {
     if (!isFields(value)) return parseHistoryLine(value);
     if (value["type"] === "header") return parseHistoryLine(this.#currentHeader(value));
     if (this.#isCurrent) return parseHistoryLine(value);
-    const { old, current: details } = this.#details.split(value["details"]);
-    const parsed = parseHistoryLine(details === value["details"] ? value : { ...value, details });
-    if (!parsed.ok || (this.#held.length === 0 && !mayBeOfRequestFile(parsed.value))) return parsed;
-    this.#held.push({ line: parsed.value, old });
-    return { ok: true, value: null };
-  }
-
-  /** The lines that were held back, upgraded. They follow all that `admit` has returned. */
-  release(): readonly HistoryLine[] {
-    return withRestatedRequests(this.#held);
+    const parsed = parseHistoryLine(this.#readBack.stripped(value));
+    if (parsed.ok) this.#readBack.note(parsed.value);
+    return parsed;
   }
 
   /** The version is read first, since a newer header may have any other fields. */
   #currentHeader(header: Fields): Fields {
     if (typeof header["schema"] !== "number") return header;
     const schema = knownSchema(header["schema"], HISTORY_SCHEMA, this.#name);
-    if (this.#held.length === 0 && schema === HISTORY_SCHEMA) this.#isCurrent = true;
+    this.#isCurrent = schema === HISTORY_SCHEMA;
     return { ...header, schema: HISTORY_SCHEMA };
   }
 }

@@ -1,8 +1,8 @@
 /** Reads a pinned record, applies a case's edits to it, and prints the verdict that it gets now. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { recheckRun } from "../../../../chaos/run/recheck.ts";
+import { type Recheck, recheckRun } from "../../../../chaos/run/recheck.ts";
 import { compareWithBaseline } from "../../../../chaos/uses/ci/baseline.ts";
 import { canonicalJson } from "../../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../../harness/record/run-folder.ts";
@@ -19,6 +19,8 @@ interface Pinned {
   readonly events: readonly RunEvent[];
   /** Follows the history's last line. */
   readonly tail?: string;
+  /** The stored verdict of a request file's run, whose data checks are taken over. */
+  readonly verdict?: string | undefined;
 }
 
 type Edit = (record: Pinned, rest: string) => Partial<Pinned> | Promise<Partial<Pinned>>;
@@ -124,6 +126,7 @@ const EDITS: Readonly<Record<string, Edit>> = {
   interrupt: ({ lines }) => ({
     lines: lines.filter((line) => line.type !== "phase" || line.phase !== "end"),
   }),
+  "without-verdict": () => ({ verdict: undefined }),
   truncate: () => ({ tail: '{"type":"inv' }),
   /** Changes nothing: it names a figure to print, by its path in the verdict. */
   show: () => ({}),
@@ -141,8 +144,11 @@ export function readPinned(name: string): Pinned {
     gunzipSync(readFileSync(resolve(PINNED, name, `${file}.gz`))).toString();
   const linesOf = (file: string): unknown =>
     JSON.parse(`[${read(file).trim().split("\n").join()}]`);
+  const plan = read(RUN_FILES.plan);
+  const hasVerdict = existsSync(resolve(PINNED, name, `${RUN_FILES.verdict}.gz`));
   return {
-    plan: JSON.parse(read(RUN_FILES.plan)) as object,
+    verdict: hasVerdict && plan.includes('.http"') ? read(RUN_FILES.verdict) : undefined,
+    plan: JSON.parse(plan) as object,
     lines: linesOf(RUN_FILES.history) as HistoryLine[],
     events: linesOf(RUN_FILES.events) as RunEvent[],
   };
@@ -156,13 +162,18 @@ export async function verdictOf(
 ): Promise<VerdictDocument> {
   let record = pinned;
   for (const command of commands) record = await edited(record, command);
-  const { plan, lines, events, tail = "" } = record;
+  const { plan, lines, events, tail = "", verdict } = record;
   const ndjson = (all: readonly object[]): string =>
     all.map((line) => `${JSON.stringify(line)}\n`).join("");
   writeFileSync(join(scratch, RUN_FILES.plan), JSON.stringify(plan));
   writeFileSync(join(scratch, RUN_FILES.history), ndjson(lines) + tail);
   writeFileSync(join(scratch, RUN_FILES.events), ndjson(events));
-  return recheckRun(scratch, scratch);
+  if (verdict === undefined) rmSync(join(scratch, RUN_FILES.verdict), { force: true });
+  else writeFileSync(join(scratch, RUN_FILES.verdict), verdict);
+  const run = recheckRun(scratch, scratch);
+  // An edited record differs from its stored verdict on purpose.
+  const alone: Recheck = { ...run, stored: null };
+  return alone;
 }
 
 export async function resultOf(

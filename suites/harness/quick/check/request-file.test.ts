@@ -56,7 +56,7 @@ function checked({ lines, events }: Run): ReturnType<typeof naive> {
     if (!parsed.ok) throw new Error(parsed.why);
     return parsed.value ?? [];
   });
-  const operations = operationsOf([...admitted, ...door.release()]);
+  const operations = operationsOf(admitted);
   const checks = checkRequestFile(operations, events);
   const failures = (name: string): number => {
     const { verdict, why = "" } = checks.find((check) => check.name === name) ?? {};

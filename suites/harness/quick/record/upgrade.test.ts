@@ -23,19 +23,19 @@ const event = (at: number, what: string, fields = {}) => ({
 });
 
 await t.test("a file of a newer release is refused by name, with the remedy", async (t) => {
-  const newer = { code: "BAD_RECORD", message: /file: "schema" is 3, so a newer/, hint: /Upgrade/ };
-  const history = ndjson([header(3)]);
+  const newer = { code: "BAD_RECORD", message: /file: "schema" is 4, so a newer/, hint: /Upgrade/ };
+  const history = ndjson([header(4)]);
   t.throws(() => readHistory(fileOf(t, history)), newer);
   t.throws(() => parseHistory(history, "file"), newer);
-  t.throws(() => readEvents(fileOf(t, ndjson([{ schema: 3, ...event(0, "mark") }]))), newer);
-  const otherShape = ndjson([{ type: "header", schema: 3 }]);
+  t.throws(() => readEvents(fileOf(t, ndjson([{ schema: 4, ...event(0, "mark") }]))), newer);
+  const otherShape = ndjson([{ type: "header", schema: 4 }]);
   t.throws(() => readHistory(fileOf(t, otherShape)), newer);
   t.throws(() => parseHistory(otherShape, "file"), newer);
   t.throws(() => readEvents(fileOf(t, otherShape)), newer);
   t.throws(() => currentBytes(t.testdir({ file: otherShape }), "file"), newer, "a replay");
   t.throws(() => [...intactLines(fileOf(t, history), historyLines, new Set())], newer, "a report");
   for (const door of [currentVerdict, currentSummary, currentSweep]) {
-    t.throws(() => door({ schema: 3 }, "file"), newer);
+    t.throws(() => door({ schema: 4 }, "file"), newer);
     t.throws(() => door({}, "file"), { message: /"schema" is missing/ });
     t.strictSame(door({ schema: 2 }, "file"), { schema: 2 }, "a current one is left alone");
   }
@@ -44,7 +44,7 @@ await t.test("a file of a newer release is refused by name, with the remedy", as
 await t.test("an older history gives its lines before a damaged one", async (t) => {
   const phase = { type: "phase", at: 1, phase: "calm" };
   const lines = historyLines(fileOf(t, `${ndjson([header(1), phase])}{\n`));
-  t.same([lines.next().value, lines.next().value], [header(2), phase]);
+  t.same([lines.next().value, lines.next().value], [header(3), phase]);
   t.throws(() => lines.next(), { message: /file:3: / });
 });
 
@@ -72,30 +72,37 @@ await t.test("a user's own history is not taken for a request file's", async (t)
       ["readback", "list", key, null, { value: ["2", "1"] }],
     ]);
   for (const lines of [staleRead, reordered("log"), reordered("writes")]) {
-    const current = checksOf(ndjson([header(2), ...lines]));
+    const current = checksOf(ndjson([header(3), ...lines]));
     t.has(current, { linearizability: "fail" });
     t.strictSame(checksOf(ndjson([header(1), ...lines])), current, "with schema 1");
     t.strictSame(checksOf(JSON.stringify(lines)), current, "without a header");
   }
 });
 
-await t.test("a request file's read-back is restated, or refused if it is damaged", async (t) => {
+await t.test("a request file's old read-back is dropped, and never passes", async (t) => {
   const id = "1234567890";
-  const historyOf = (end: object) =>
+  const historyOf = (schema: number, details?: object) =>
     ndjson([
-      header(1),
+      header(schema),
       ...linesOf([
-        ["probe", "write", id, id],
-        ["readback", "read", id, null, { value: id, ...end }],
+        ["probe", "write", id, id, { details: { isCut: true, heldUs: 5 } }],
+        ["readback", "read", id, null, { value: id, details }],
       ]),
     ]);
-  t.match(readHistory(fileOf(t, historyOf({}))).lines[4], { details: { readBack: Object } });
-  const ofAnswers = [{ answers: [] }, { answers: { [id]: { read: { status: 200 } } } }];
-  const ofNotes = [{ reads: "x" }, { reads: [null] }, { shown: { read: "1" } }];
-  for (const details of [...ofAnswers, ...ofNotes, { heldUs: "1" }, null]) {
-    const refusal = { code: "BAD_RECORD", message: /file:5: "details" must be/ };
-    t.throws(() => readHistory(fileOf(t, historyOf({ details }))), refusal);
+  const histories = [
+    historyOf(1),
+    historyOf(1, { reads: [], shown: { read: 1 }, answers: {} }),
+    historyOf(2, { readBack: { of: "any shape" }, hasEndedLogin: true }),
+  ];
+  for (const history of histories) {
+    const { lines, hasDroppedReadBack } = readHistory(fileOf(t, history));
+    const details = lines.flatMap((line) => ("details" in line ? line.details : []));
+    t.strictSame(details, [{ heldUs: 5 }]);
+    t.equal(hasDroppedReadBack, true);
+    t.strictSame(checksOf(history), { durability: "unknown" });
   }
+  const refusal = { code: "BAD_RECORD", message: /file:5: "details" must be/ };
+  t.throws(() => readHistory(fileOf(t, historyOf(1, { heldUs: "1" }))), refusal);
 });
 
 await t.test("a sweep says what its release did not judge or record", async (t) => {
