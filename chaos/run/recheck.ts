@@ -64,7 +64,12 @@ export function recheckRun(path: string, given: string): Recheck {
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
   const setup = setupIn(path, plan);
-  const evidence = evidenceOf({ plan, setup, ...seenIn(history, verdictPath), events: events.lines });
+  const evidence = evidenceOf({
+    plan,
+    setup,
+    ...seenIn(history, verdictPath),
+    events: events.lines,
+  });
   const isWhole = hasFinished(evidence, stored.document?.["replay"]) && !stored.isUnfinished;
   const judged = isWhole
     ? withInterruptions(judge(evidence, checkersOf(plan)), evidence)

@@ -41,7 +41,10 @@ export interface HistoryFile extends RecordFile<HistoryLine> {
  *
  * @throws HarnessError BAD_RECORD naming file and line
  */
-export function* historyLines(path: string, door = new HistoryDoor(path)): Generator<HistoryLine, Truncation | null> {
+export function* historyLines(
+  path: string,
+  door = new HistoryDoor(path),
+): Generator<HistoryLine, Truncation | null> {
   let count = 0;
   const parse = (value: unknown): Parsed<HistoryLine> => {
     count += 1;

@@ -32,7 +32,7 @@ await t.test("check says what it took over, and report tells the story", async (
   const folder = t.testdir(unpacked(FAILED));
   const { status, out } = await commandHere(folder, "check", ".");
   t.equal(status, 1);
-  t.match(out, /taken over +durability, atomicity, duplicates/);
+  t.match(out, /taken over +durability, duplicates/);
   t.match(out, "the same verdict and figures as stored");
   t.match(await commandHere(folder, "report", ".", "--output", "run.html"), { status: 0 });
   t.match(readFileSync(join(folder, "run.html"), "utf8"), "Write 1378688413 was acknowledged");

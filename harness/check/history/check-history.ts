@@ -5,9 +5,9 @@
  */
 import type { Truncation } from "../../record/reader.ts";
 import type { CheckResult } from "../../record/types.ts";
+import { uncheckable } from "../../record/upgrade/stored-findings.ts";
 import { UsageError } from "../../support/usage-error.ts";
 import { runChecker } from "../checker.ts";
-import { uncheckable } from "../../record/upgrade/stored-findings.ts";
 import { checkDurability } from "../durability/durability.ts";
 import { checkRequestFile } from "../durability/request-file.ts";
 import { judgeLinearizability } from "../linearizability/linearizability.ts";

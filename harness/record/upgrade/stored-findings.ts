@@ -79,7 +79,11 @@ export class StoredFindings {
     for (const check of taken) {
       const earlier = new Set(stored.slice(0, stored.indexOf(check)).map(({ name }) => name));
       const last = checks.findLastIndex(({ name }) => check.isSkipped ?? earlier.has(name));
-      checks.splice(last + 1, 0, { ...check, ...(isSound && { verdict: "pass" }), isTakenOver: true });
+      checks.splice(last + 1, 0, {
+        ...check,
+        ...(isSound && { verdict: "pass" }),
+        isTakenOver: true,
+      });
     }
     return taken.length > 0 ? checks : [...checks, ...["atomicity", "duplicates"].map(unknownFor)];
   }

@@ -123,7 +123,7 @@ await t.test("a run from ready to done leaves a complete history and exit status
   t.equal(await child.exited, 0);
   t.equal(child.stderr(), "");
   const lines = historyIn(child.historyFile);
-  t.same(lines[0], { type: "header", schema: 2, scenario: "level2/kill-active", seed: 7 });
+  t.same(lines[0], { type: "header", schema: 3, scenario: "level2/kill-active", seed: 7 });
   const phases = lines.flatMap((line) => (line.type === "phase" ? [line.phase] : []));
   t.same(phases, ["warm-up", "calm", "fault", "final-reads", "end"]);
   t.ok(lines.some(({ type }) => type === "lag"));

@@ -15,7 +15,7 @@ import { openEvents, openHistory, writeDocument } from "../../../../harness/reco
 const HEADER = '{"type":"header","schema":1,"scenario":"s","seed":1}\n';
 
 const LINES: readonly HistoryLine[] = [
-  { type: "header", schema: 2, scenario: "level2/kill-active", seed: 7 },
+  { type: "header", schema: 3, scenario: "level2/kill-active", seed: 7 },
   { type: "phase", at: 0, phase: "warm-up" },
   { type: "invoke", at: 5, process: 1, op: 1, f: "write", key: "k", value: "ü", role: "probe" },
   { type: "ok", at: 9, process: 1, op: 1, value: null },

@@ -40,7 +40,7 @@ function stored(parts: typeof packed) {
     role: "readback",
   } as const;
   const lines: readonly HistoryLine[] = [
-    { type: "header", schema: 2, scenario: "mine", seed: 1 },
+    { type: "header", schema: 3, scenario: "mine", seed: 1 },
     { ...write, at: 1, process: 1, op: 1, isRetry: true },
     { type: "info", at: 2, process: 1, op: 1, error: "423", details: { isCut: true, status: 423 } },
     { ...read, at: 3, process: 2, op: 2 },
