@@ -113,7 +113,7 @@ export interface ProbeStatus {
   readonly settledTo: Micros;
   /** The lowest latency of the latest probes. Null if none was served. */
   readonly fastestUs: Micros | null;
-  /** How long the system may need to work off the requests that the probe has given up. */
+  /** The time to work off the requests that the probe gave up, plus its writes' waits for reads. */
   readonly backlogUs: Micros;
   /** Absent if the probe does not write. */
   readonly crowd?: CrowdState | undefined;

@@ -5,6 +5,7 @@
  * probe, or only holds a flush.
  */
 import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
+import { sentAtOf } from "../clients/held-slots.ts";
 import type { Operation } from "../shared/operations.ts";
 import { type Gap, lengthOf } from "./gaps.ts";
 
@@ -72,6 +73,29 @@ export function pausesOf(
     if (wasDown || staysDown) return { ...pause, hidden: { from: last.to, to: nextAck } };
     const hidden = mayBeDown ? { from: last.to, to: Math.min(nextAck, nextChange) } : null;
     return { ...pause, hidden };
+  });
+}
+
+/**
+ * The reads for which the client held a write between two acknowledged ones. If every write has its
+ * reads, they belong to the baseline, and an outage may show only as a slow read.
+ */
+export function readPausesOf(
+  operations: readonly Operation[],
+  givenUp: ReadonlyMap<number, Micros>,
+  changes: readonly Micros[],
+): readonly Pause[] {
+  const acknowledged = operations.filter(({ role, end }) => role === "probe" && end.kind === "ok");
+  if (new Set(acknowledged.map(({ details }) => Boolean(details?.readUs))).size < 2) return [];
+  const endOf = ({ op, end }: Operation): Micros =>
+    end.kind === "info" ? (givenUp.get(op) ?? Infinity) : end.at;
+  const inTurn = operations.toSorted((left, right) => endOf(left) - endOf(right));
+  return inTurn.flatMap((write, index) => {
+    const before = inTurn[index - 1]?.end;
+    if (before?.kind !== "ok" || write.end.kind !== "ok" || !write.details?.readUs) return [];
+    const from = Math.max(before.at, sentAtOf(write));
+    const to = from + write.details.readUs;
+    return changes.some((at) => at >= before.at && at <= to) ? [] : { from, to, hidden: null };
   });
 }
 

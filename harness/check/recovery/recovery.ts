@@ -89,7 +89,7 @@ export function checkRecovery(
   const probing = operations.filter(({ role }) => role === "probe");
   const period = options.probePeriodUs ?? 2_000;
   const isIndirect = hasServicesInFront(events, options.hasOwnRequests === true);
-  const probes = probesOf(lines, probing, events, period, isIndirect ? [] : rebootsIn(events));
+  const probes = probesOf(lines, operations, events, period, isIndirect ? [] : rebootsIn(events));
   const faultPhaseEnd =
     options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
   const periods = {

@@ -21,6 +21,7 @@ import {
   type Pause,
   pausesIn,
   pausesOf,
+  readPausesOf,
   withoutHeld,
   withoutHolds,
 } from "./pauses.ts";
@@ -51,11 +52,12 @@ export interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
  */
 export function probesOf(
   lines: readonly HistoryLine[],
-  probing: readonly Operation[],
+  operations: readonly Operation[],
   events: readonly RunEvent[],
   period: Micros,
   boots: readonly Boot[],
 ): readonly SiteProbe[] {
+  const probing = operations.filter(({ role }) => role === "probe");
   const sites = [...new Set(probing.map(({ site }) => site))];
   sites.sort((left, right) => ((left ?? "") < (right ?? "") ? -1 : 1));
   const record = { baseline: baselineOf(lines), givenUp: givenUpAt(lines) };
@@ -66,13 +68,15 @@ export function probesOf(
   ].sort((left, right) => left - right);
   const holds = pausesIn(events.filter(isFlushHold));
   const stops = pausesIn(events.filter((event) => !isFlushHold(event)));
+  const reads = readPausesOf(operations, record.givenUp, changes);
   return (sites.length === 0 ? [null] : sites).map((site) => {
     const all = probing.filter((operation) => operation.site === site);
     const acks = all
       .flatMap(({ end }) => (end.kind === "ok" ? end.at : []))
       .sort((left, right) => left - right);
     const baselineLongest = Math.max(longestBaselineGap(acks, lines), period);
-    const pauses = pausesOf(stops, all, changes, GAP_FACTOR * baselineLongest);
+    const pauses = [...pausesOf(stops, all, changes, GAP_FACTOR * baselineLongest), ...reads];
+    pauses.sort((left, right) => left.from - right.from);
     const sent = pauses.length === 0 ? all : withoutHeld(all, record.givenUp, pauses);
     const waits = waitsOf(timedWritesOf(sent, record.givenUp), record.baseline, period);
     const replies = againstBoots(all, acks, boots, waits.usualUs + waits.baselineLongest);

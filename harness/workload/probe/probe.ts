@@ -18,6 +18,7 @@ import { BurstPacer } from "./burst.ts";
 import { Crowd } from "./crowd.ts";
 import { type LoneSender, LoneWriter } from "./lone-writer.ts";
 import { OpenWrites } from "./open-writes.ts";
+import { ReadDelay } from "./read-delay.ts";
 import { SteadinessMeter, windowSize } from "./steadiness.ts";
 
 export interface Probe extends Loop {
@@ -85,6 +86,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const open = options.openMax === undefined ? null : new OpenWrites(clock, options.openMax);
   const { live, hasOpened, send, close, lone } = openSender(clock, options, open);
   let replies = 0;
+  const reads = new ReadDelay();
   const causes = { rateLimited: 0, timedOut: 0 };
   const burst = new BurstPacer(clock, options.burst);
   // Its writes are no probes: they would distort the availability and the latencies.
@@ -103,6 +105,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       if (isRateLimited(ending)) causes.rateLimited += 1;
       if (ending.kind !== "ok" && ending.error === "TIMEOUT") causes.timedOut += 1;
       measure(isServed(ending), now);
+      reads.ended(ending);
       if (isAdmitted) backlog?.ended(ending, sentAt, now);
       if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
       ended?.(ending);
@@ -116,7 +119,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     status: () => ({
       ...unlessBehind(meter.status(clock.now()), open),
       ...causes,
-      backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
+      backlogUs: (backlog?.drainUs(meter.periodUs) ?? 0) + reads.us,
       ...(crowd && { crowd: crowd.state() }),
       ...(lone.isPaused && { lone: lone.status() }),
     }),
