@@ -53,7 +53,7 @@ export interface RunOptions {
   readonly spare?: Spare | undefined;
   /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
-  /** Hands the cluster to the user if the run did not pass. The teardown waits for it. */
+  /** Hands the cluster to the user after the run. The teardown waits for it. */
   readonly keep?: (cluster: Rig | KeptProject, left: LeftBehind) => Promise<void>;
   /** False writes no files, for simulated runs, which can be repeated. Default true. */
   readonly isRecorded?: boolean;
@@ -205,7 +205,6 @@ async function handOver(
     // The record cannot be written. The same error recurs after the teardown.
     return null;
   }
-  if (verdict.verdict === "pass") return null;
   rig.report(HANDED_OVER, {});
   const left = { verdict, faults: injections.open(), known: injections.faults };
   // An error here must not prevent the teardown.

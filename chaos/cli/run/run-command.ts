@@ -84,7 +84,7 @@ async function runAndPublish(
       ...onWorkers(options.queue, progress, shell),
       progress,
       progressEveryMs: shell.errScreen.isTty ? PROGRESS_EVERY.tty : PROGRESS_EVERY.log,
-      keep: (rig, left) => keepFailed(rig, left, out, shell),
+      keep: (rig, left) => keepUp(rig, left, out, shell),
     }),
   );
   const { summary, files, campaign } = results;
@@ -177,10 +177,10 @@ function singleOutput(own: OwnOutput, results: RunSummary, json: boolean, shell:
 }
 
 /**
- * For `--keep-cluster`: keeps a failed run's cluster up until Ctrl-C or `faultline down`. `rig` is
+ * For `--keep-cluster`: keeps a run's cluster up until Ctrl-C or `faultline down`. `rig` is
  * the harness's handle on that cluster.
  */
-async function keepFailed(
+async function keepUp(
   rig: Rig | KeptProject,
   left: LeftBehind,
   out: string,

@@ -2,7 +2,6 @@
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { CONTROLLER } from "../../../harness/bed/compose/run-file.ts";
 import type { StackNode } from "../../../harness/docker/file/deployment.ts";
-import { imageNameOf, isTask, kindOf, protocolOf } from "../../../harness/docker/file/kinds.ts";
 import { chooseMembers, levelOf } from "../../../harness/guests/compose/read/members.ts";
 import { clientCommandOf } from "../../../harness/guests/guest.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
@@ -10,42 +9,13 @@ import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
 import { containerOfService } from "./cluster-containers.ts";
 import type { Deployed } from "./deploy.ts";
 import { isInVm, servingHostOf } from "./services.ts";
-
-interface StoreClient {
-  /** For `sh -c`. It takes the login from the service's own variables, so no secret is printed. */
-  readonly script: string;
-  /** A first query. */
-  readonly sample: string;
-}
-
-const CLIENTS: Readonly<Record<string, StoreClient>> = {
-  postgres: {
-    script: `psql -U "\${POSTGRES_USER:-postgres}" "$POSTGRES_DB"`,
-    sample: "SELECT now();",
-  },
-  mysql: {
-    script: `export MYSQL_PWD="\${MARIADB_ROOT_PASSWORD:-$MYSQL_ROOT_PASSWORD}"
-      $(command -v mariadb || echo mysql) -u root`,
-    sample: "SHOW DATABASES;",
-  },
-  mongo: {
-    script: `name=$MONGO_INITDB_ROOT_USERNAME
-      mongosh \${name:+-u "$name" -p "$MONGO_INITDB_ROOT_PASSWORD"}`,
-    sample: "show dbs",
-  },
-  redis: { script: "redis-cli", sample: "DBSIZE" },
-};
+import { clientOf } from "./store-clients.ts";
 
 /** The Compose service in which `in-member` works. Undefined if no host serves the guest. */
 export function entranceOf(rig: Rig): string | undefined {
   const host = servingHostOf(rig);
   if (host === undefined) return undefined;
   return isInVm(rig) ? CONTROLLER : serviceOf(host);
-}
-
-function clientOf(node: StackNode): StoreClient | undefined {
-  if (kindOf(node) !== "store" || isTask(node)) return undefined;
-  return CLIENTS[protocolOf(node) ?? /mongo/.exec(imageNameOf(node))?.[0] ?? ""];
 }
 
 /** @param enter the words before a service's program */

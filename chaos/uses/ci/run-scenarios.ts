@@ -38,7 +38,7 @@ const BATCH_SEED = 1;
 const RANDOM_SEED_BELOW = 1_000_000;
 
 export interface RunContext extends CampaignContext {
-  /** Takes over the cluster of a run that did not pass, for `--keep-cluster`. */
+  /** Takes over the cluster of a run that has ended, for `--keep-cluster`. */
   readonly keep: NonNullable<RunOptions["keep"]>;
   /** Runs tasks on other machines, for `--queue`. */
   readonly runElsewhere?: typeof runBatch | undefined;

@@ -190,7 +190,7 @@ export class ClusterService implements LiveContext {
   }
 }
 
-/** Serves a failed run's cluster until `use` ends. Does nothing unless it has real processes. */
+/** Serves a run's cluster until `use` ends. Does nothing unless it has real processes. */
 export async function keepCluster(
   rig: Rig,
   { verdict: { level, seed }, faults: open, known }: LeftBehind,

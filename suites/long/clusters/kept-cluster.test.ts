@@ -77,3 +77,15 @@ await t.test("a failed run keeps its cluster, and later faults leave its verdict
   const again = await start("check", stdout.split("\n").at(-1) ?? "");
   t.match(again.stdout, /the same verdict and figures as stored/);
 });
+
+await t.test("a run that passes keeps its cluster too", async (t) => {
+  const flags = ["--workload", "short", "--seed", "8", "--keep-cluster"];
+  const running = start("run", "level2/kill-active", ...flags);
+  t.teardown(async () => {
+    running.kill("SIGINT");
+    await running;
+  });
+  t.ok(await eventually(() => isThere("kept-8"), 60_000), "it is left up");
+  t.equal((await start("down")).exitCode, 0);
+  t.match(await running, { exitCode: 0, stdout: /^PASS/, stderr: /^PASS/m });
+});

@@ -14,10 +14,15 @@ function commandAfter(heading: string, output: string): string {
   return new RegExp(`${heading}\n((?: {2}.*\n)+)`).exec(output)?.[1] ?? "false";
 }
 
-for (const level of [2, 3]) {
-  await t.test(`a failed run at Level ${level} keeps its database`, { ...options }, async (t) => {
+const CASES = [
+  { level: 2, limit: "10m", verdict: "pass" },
+  { level: 3, limit: "1ms", verdict: "fail" },
+] as const;
+
+for (const { level, limit, verdict } of CASES) {
+  await t.test(`a ${verdict} at Level ${level} keeps its database`, { ...options }, async (t) => {
     const cwd = copyOfGuestbook(t);
-    const line = `run level${level}/kill-active --guest ./compose.yml#db --max-downtime 1ms`;
+    const line = `run level${level}/kill-active --guest ./compose.yml#db --max-downtime ${limit}`;
     const running = faultline(`${line} --keep-cluster`, cwd);
     t.teardown(() => running.stop());
     const printed = await running.prints(/The cluster stays up.*kill -INT \d+\n/s, options.timeout);
@@ -30,7 +35,7 @@ for (const level of [2, 3]) {
     t.notMatch(printed, "open-sesame");
     await execa("sh", ["-c", commandAfter("another terminal:", printed)]);
     t.equal((await running.ended).exitCode, 130, "as after any Ctrl-C");
-    t.equal(latestVerdict(cwd).verdict, "fail");
+    t.equal(latestVerdict(cwd).verdict, verdict);
     const [project = "none"] = /(?<=the Compose project )[\w-]+/.exec(printed) ?? [];
     t.same(await leftOf(project), []);
   });
