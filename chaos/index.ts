@@ -27,6 +27,7 @@ export type {
 } from "../harness/guests/native/contract.ts";
 export type { BedName } from "../harness/record/beds.ts";
 export type { CheckCode } from "../harness/record/check-codes.ts";
+export type { Coverage, CoveredRead, CoveredTable } from "../harness/record/coverage.ts";
 export type { DivergenceOverTime } from "../harness/record/divergence.ts";
 export type { DrFigures, Promotion } from "../harness/record/dr.ts";
 export type { Concern, Excuse } from "../harness/record/excuse.ts";

@@ -4,6 +4,7 @@
  * is a client that writes at a fixed rate to measure downtime. `calm` is the pre-fault baseline.
  */
 
+import type { Coverage } from "./coverage.ts";
 import type { Intermittent, PartResult, StackFigures } from "./stack-types.ts";
 import type { Story } from "./story.ts";
 
@@ -294,6 +295,8 @@ export interface VerdictDocument {
   readonly stories?: readonly Story[];
   /** Beside `stories`: the path of that file. */
   readonly requestFile?: string;
+  /** What the checks of a request file have covered. Absent if it was not read back. */
+  readonly coverage?: Coverage;
   /** Only in the summary of a service table. */
   readonly intermittent?: Intermittent;
   /** Only in the summary of a failed run that replaced a Compose service (`replace/<service>`). */

@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
 import { CHECK_CODES } from "./check-codes.ts";
+import { coverageSchema } from "./coverage.ts";
 import { CONCERNS, EXCUSES } from "./excuse.ts";
 import { readVerdictFields } from "./reader.ts";
 import { storySchema } from "./story.ts";
@@ -191,6 +192,7 @@ export const verdictSchema = v.looseObject({
   ),
   stories: v.exactOptional(v.array(storySchema)),
   requestFile: v.exactOptional(text),
+  coverage: v.exactOptional(coverageSchema),
   intermittent: v.exactOptional(v.object({ after: v.array(text) })),
   proxy: text,
   commit: text,

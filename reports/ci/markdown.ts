@@ -1,5 +1,6 @@
 /** Renders a command's results as GitHub-flavoured Markdown, for a CI job's step summary. */
 
+import { coverageLines } from "../model/coverage.ts";
 import { quoteTexts } from "../model/quotes.ts";
 import { storyTexts } from "../model/stories.ts";
 import { markdownText, plainText } from "../support/escape.ts";
@@ -35,6 +36,7 @@ export function renderMarkdown(summary: RunSummary): string {
         `**FINDING** ${markdownText(title)}`,
         ...quoteTexts(run).map(codeLine),
       ]),
+    ...coverageBlocks(summary),
     ...(comparison.length === 0 ? [] : [tableBlock(comparison)]),
     ...baselineNotes(summary).map(markdownText),
     ...overviewTables(summary).map(tableBlock),
@@ -49,6 +51,11 @@ export function renderMarkdown(summary: RunSummary): string {
 
 /** An indented code block has no closing fence that its text could contain. */
 const codeLine = (line: string): string => `    ${plainText(line)}`;
+
+function coverageBlocks({ runs }: RunSummary): readonly string[] {
+  const lines = coverageLines(runs.map(({ verdict }) => verdict));
+  return lines.length === 0 ? [] : ["What the checks covered:", lines.map(codeLine).join("\n")];
+}
 
 function tableBlock(table: readonly (readonly string[])[]): string {
   const [header = [], ...rows] = table.map((row) => row.map(markdownText));

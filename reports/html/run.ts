@@ -17,6 +17,7 @@ import { type Stage, UNEXPLAINED } from "../model/stages.ts";
 import { notJudgedOf, type SummaryView, summaryView } from "../model/summary.ts";
 import { blockMaps } from "./block-maps.ts";
 import { conflictSection } from "./conflicts.ts";
+import { coverageSection } from "./coverage.ts";
 import { eventSection } from "./events.ts";
 import { failoverSection } from "./failovers.ts";
 import {
@@ -86,6 +87,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
       ? note(`To repeat this, ${SUITE_REPLAY}.`)
       : command("Replay", view.replay),
     remarks,
+    coverageSection(verdict.coverage),
     failoverSection(failoverViews(verdict), factList(view.failovers)),
     verdict.checks.map(cycleSection),
     view.vms.length > 0 &&

@@ -1,12 +1,12 @@
 /** The story of a failure on a run's page, with the log around its fault and the other such writes. */
 import type { QuotedExchange, Story, StoryRead } from "../../harness/record/story.ts";
 import { counted } from "../model/format.ts";
-import { allowText, titleOf, undoneTexts } from "../model/stories.ts";
+import { proposalsOf, titleOf } from "../model/stories.ts";
 import { callout, command, folded, note, quoteList, table } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 export function storySection(story: Story): Html {
-  const { sent, timing, reads, remedy, allow, others, otherCount } = story;
+  const { sent, timing, reads, remedy, others, otherCount } = story;
   const hidden = otherCount - others.length;
   return html`<section class="finding" aria-label="Finding of ${story.check}">${[
     html`<h2 class="fail">${titleOf(story)}</h2>`,
@@ -14,8 +14,7 @@ export function storySection(story: Story): Html {
     timing && html`<p>${timing}</p>`,
     reads.map(exchangeOf),
     callout("unknown", "Remedy", remedy),
-    undoneTexts(story).map(([text, lines]) => command(text, lines.join("\n"))),
-    allow && command(allowText(story) ?? "", allow.line),
+    proposalsOf(story).map(([text, lines]) => command(text, lines.join("\n"))),
     logOf(story),
     others.length > 0 &&
       folded(
@@ -36,8 +35,13 @@ function exchangeOf(exchange: QuotedExchange | StoryRead): Html {
     text && html`<div><dt>${label}</dt><dd><code>${text}</code></dd></div>`;
   const finding =
     read && html` <span class="badge ${read.isWhole ? "pass" : "fail"}">${read.finding}</span>`;
+  const parts = [
+    part("Request", exchange.request),
+    part("Reply", exchange.reply),
+    part("Reply for another write, before the faults", read?.usualReply),
+  ];
   return html`<div class="exchange"><h3>${exchange.name} <span class="muted">${exchange.at}</span>${finding}</h3>
-<dl>${part("Request", exchange.request)}${part("Reply", exchange.reply)}${part("Reply for another write, before the faults", read?.usualReply)}</dl>${read?.differences?.map((text) => html`<p>${text}</p>`)}</div>`;
+${parts.some(Boolean) && html`<dl>${parts}</dl>`}${read?.differences?.map((text) => html`<p>${text}</p>`)}</div>`;
 }
 
 function logOf({ log }: Story): Content {

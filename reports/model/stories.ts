@@ -4,8 +4,11 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import { counted } from "./format.ts";
 
 export interface StoryLine {
-  /** `quote` is the application's own text. It is cut where prose would be wrapped. */
-  readonly kind: "title" | "place" | "quote" | "prose";
+  /**
+   * `quote` is the application's own text, which is cut where prose would be wrapped. `line` is for
+   * the request file, and stays whole.
+   */
+  readonly kind: "title" | "place" | "quote" | "prose" | "line";
   readonly text: string;
 }
 
@@ -17,24 +20,28 @@ export function titleOf({ title, otherCount }: Story): string {
     : `${title} (${counted(otherCount, "more write")} like it).`;
 }
 
-/** Undefined if no line would settle the failure. The line itself follows this sentence. */
-export function allowText({ allow, undone }: Story): string | undefined {
-  if (allow === undefined) return undefined;
-  const place = LIST.format(allow.above);
-  return undone === undefined
-    ? `If you accept that, put this line above ${place}:`
-    : `The write is then lost. If you accept that, also put this line above ${place}:`;
+/** A sentence, and the lines for the request file that follow it. */
+type Proposal = readonly [sentence: string, lines: readonly string[]];
+
+function linesWord(lines: readonly string[]): string {
+  return lines.length === 1 ? "this line" : "these lines";
 }
 
-/** Each sentence with the `@undone` lines that follow it. */
-export function undoneTexts({
-  undone = [],
-}: Story): readonly (readonly [string, readonly string[]])[] {
-  return undone.map(({ lines, above }, index) => {
-    const which = lines.length === 1 ? "this line" : "these lines";
-    const start = index === 0 ? "If this means that the write was rightly undone, put" : "Also put";
-    return [`${start} ${which} above ${above}:`, lines];
-  });
+/** The `@undone`, `@allow` and `@ignore` lines that together would accept the finding. */
+export function proposalsOf({ undone = [], allow, ignore = [] }: Story): readonly Proposal[] {
+  const allowed =
+    allow === undefined ? [] : [{ lines: [allow.line], above: LIST.format(allow.above) }];
+  const isLost = undone.length > 0 && allow !== undefined;
+  const accept = `If you accept that, ${undone.length > 0 ? "also put" : "put"}`;
+  const proposed = (opening: string, groups: typeof ignore): readonly Proposal[] =>
+    groups.map(({ lines, above }, index) => [
+      `${index === 0 ? opening : "Also put"} ${linesWord(lines)} above ${above}:`,
+      lines,
+    ]);
+  return [
+    ...proposed("If this means that the write was rightly undone, put", undone),
+    ...proposed(isLost ? `The write is then lost. ${accept}` : accept, [...allowed, ...ignore]),
+  ];
 }
 
 const optional = (kind: StoryLine["kind"], text?: string | false): StoryLine[] =>
@@ -51,15 +58,15 @@ export function findingLines(story: Story): readonly StoryLine[] {
     finding?: string,
   ): StoryLine[] => [
     { kind: "place", text: `${at}  ${name}${finding === undefined ? "" : `: ${finding}`}` },
-    ...(request === "" ? [] : [{ kind: "quote", text: `> ${request}` } as const]),
-    { kind: "quote", text: `< ${reply}` },
+    ...optional("quote", request && `> ${request}`),
+    ...optional("quote", reply && `< ${reply}`),
   ];
   return [
     { kind: "title", text: titleOf(story) },
     ...story.sent.flatMap((sent, index) =>
       // A retry repeats the request.
-      sent.request === story.sent[index - 1]?.request
-        ? optional("quote", `< ${sent.reply} (to a retry)`)
+      sent.request !== "" && sent.request === story.sent[index - 1]?.request
+        ? optional("quote", sent.reply && `< ${sent.reply} (to a retry)`)
         : exchange(sent),
     ),
     ...optional("prose", story.timing),
@@ -78,12 +85,10 @@ export function findingLines(story: Story): readonly StoryLine[] {
 export function adviceLines(story: Story): readonly StoryLine[] {
   return [
     { kind: "prose", text: story.remedy },
-    ...undoneTexts(story).flatMap(([text, lines]) => [
+    ...proposalsOf(story).flatMap(([text, lines]) => [
       ...optional("prose", text),
-      ...lines.flatMap((line) => optional("quote", line)),
+      ...lines.flatMap((line) => optional("line", line)),
     ]),
-    ...optional("prose", allowText(story)),
-    ...optional("quote", story.allow?.line),
   ];
 }
 
@@ -91,5 +96,5 @@ export function adviceLines(story: Story): readonly StoryLine[] {
 export function storyTexts({ stories = [] }: VerdictDocument): readonly string[] {
   return stories
     .flatMap(storyLines)
-    .map(({ kind, text }) => (kind === "quote" ? `  ${text}` : text));
+    .map(({ kind, text }) => (kind === "quote" || kind === "line" ? `  ${text}` : text));
 }

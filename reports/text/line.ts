@@ -2,6 +2,7 @@
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
+import { coverageFacts } from "../model/coverage.ts";
 import { type Fact, factText } from "../model/fact.ts";
 import { mayExplainFailure } from "../model/routine.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
@@ -52,6 +53,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
     { label: "fault", value: fault + among },
     ...facts.filter((fact) => !isRepeated(fact)),
   ]);
+  const covered = rows(coverageFacts(document.coverage), screen);
   const commands = [
     ...(brief === undefined ? [] : nextRow(document, brief, screen)),
     ...(hasReplay ? commandRow("replay", view.replay, screen) : []),
@@ -69,6 +71,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
     const candidates = all.filter((fact) => !isWarning(fact) && (!fact.isMinor || fact.tone));
     return paragraphs([
       ...reason(document, view, screen),
+      covered,
       shown([...view.warnings.filter(mayExplainFailure), ...all.filter(isWarning)]),
       rows(
         failureFigures(candidates, document, (fact) => rows([fact], screen).length),
@@ -80,6 +83,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   return paragraphs([
     ...reason(document, view, screen),
     shown([...figures, ...gates]),
+    covered,
     shown(view.failovers),
     shown(view.warnings),
     ...ofFaults.map(shown),

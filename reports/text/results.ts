@@ -16,6 +16,7 @@ import {
   TEXT_COLUMNS,
 } from "../ci/overview.ts";
 import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
+import { coverageLines } from "../model/coverage.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
 import { sum } from "../model/lists.ts";
@@ -99,7 +100,8 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
 }
 
 function notesOf(summary: RunSummary, screen: Screen): readonly string[] {
-  const notes = [...scenarioNotes(summary), ...exercisedNotes(summary)];
+  const covered = coverageLines(summary.runs.map(({ verdict }) => verdict));
+  const notes = [...scenarioNotes(summary), ...exercisedNotes(summary), ...covered];
   return notes.flatMap((note) => noteLines(note, screen));
 }
 

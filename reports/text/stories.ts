@@ -15,6 +15,7 @@ export function storyBlock(story: Story, screen: Screen): readonly string[] {
     .flatMap(({ kind, text }) => {
       const line = plainText(text);
       if (kind === "quote") return cut(line, width);
+      if (kind === "line") return INDENT + line;
       if (kind === "prose") return wrap(line, width);
       return wrap(line, width).map((part) => paint(kind === "title" ? "bold" : "dim", part));
     })

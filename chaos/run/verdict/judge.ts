@@ -8,6 +8,7 @@ import { quotesOf } from "../../../harness/check/logs/quotes.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
 import { countFalseFailovers } from "../../../harness/check/recovery/false-failovers.ts";
+import { coverageOf } from "../../../harness/check/requests/coverage.ts";
 import { operationsOf } from "../../../harness/check/shared/operations.ts";
 import { storiesOf } from "../../../harness/check/stories/stories.ts";
 import { timelineOf } from "../../../harness/check/timeline/timeline.ts";
@@ -67,11 +68,13 @@ function judgeOneVm(evidence: Evidence, checkers: OwnCheckers): Judged {
     if (name !== "expectations") return results;
     return [...sumUpExpectations(results), ...checkGates(gates, violationIn(facts) && STOPPED)];
   });
+  const coverage = coverageOf(facts.operations);
   const found = {
     ...system,
     ...facts.figures,
     ...(gates.length === 0 ? {} : { gates }),
     ...storiesIn(facts, checks),
+    ...(coverage && { coverage }),
     checks,
   };
   const judged = withStoredFindings(found, evidence);
@@ -164,6 +167,7 @@ function worstOf(parts: readonly Part[]): Judged {
     calmWriteMs,
     stories: parts.find((part) => part.stories)?.stories,
     requestFile: parts.find((part) => part.stories)?.requestFile,
+    coverage: parts.find((part) => part.coverage)?.coverage,
     splitBrain: parts.find((part) => part.splitBrain)?.splitBrain,
     overload: parts.find((part) => part.overload)?.overload,
     intendedOutage: parts.find((part) => part.intendedOutage)?.intendedOutage,
