@@ -77,7 +77,7 @@ const STORES: Readonly<Record<string, Store>> = {
   redis: { image: wordsIn("redis"), passwords: [], sample: "DBSIZE", script: () => "redis-cli" },
 };
 
-function settingOf({ config: { environment = {} } }: StackNode): Setting {
+function settingOf({ config: { environment } }: StackNode): Setting {
   return (...names) =>
     names.flatMap((name) => {
       if (environment[name]) return `"$${name}"`;

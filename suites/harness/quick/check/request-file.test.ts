@@ -54,7 +54,7 @@ function checked({ lines, events }: Run): ReturnType<typeof naive> {
   const admitted = lines.flatMap((line) => {
     const parsed = door.admit(line);
     if (!parsed.ok) throw new Error(parsed.why);
-    return parsed.value ?? [];
+    return parsed.value;
   });
   const operations = operationsOf(admitted);
   const checks = checkRequestFile(operations, events);
