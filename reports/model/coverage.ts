@@ -6,7 +6,7 @@ import { clipped, counted, whole } from "./format.ts";
 import { sum } from "./lists.ts";
 
 /** In characters. A row has 63 of them on each line of an 80-column screen. */
-const ROOM = { write: 115, covered: 170, columns: 55, remark: 40, name: 40, request: 80 } as const;
+const ROOM = { write: 115, covered: 170, columns: 55, remark: 40, name: 40, request: 63 } as const;
 
 /** The items that fit, at least one, and the number of the others. */
 function listed(items: readonly string[], room: number): string {

@@ -75,7 +75,7 @@ await t.test("4,000 tables take a few lines, and the page has them all", async (
 await t.test("a user's names stay text", async (t) => {
   const coverage = coverageWith({ tables: [{ ...ENTRIES, name: HOSTILE }], changed: [HOSTILE] });
   t.notMatch(pageOf(coverage), "<img");
-  t.match(pageOf(coverage), "&lt;img");
+  t.match(pageOf(coverage), /&\S+;img src=x/);
   t.notMatch(rowsOf(coverage), "\u001b");
   t.notMatch(markdownOf(coverage), /^ {0,3}(# heading|<img)/m);
 });
