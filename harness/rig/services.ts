@@ -35,9 +35,14 @@ export interface CommandResult {
 
 export type PathContent =
   | { readonly kind: "absent" }
-  /** The number of files in it and in all folders below it. */
-  | { readonly kind: "folder"; readonly files: number }
-  | { readonly kind: "file"; readonly bytes: Buffer };
+  /**
+   * The bytes list the files in it and in all folders below it. Each has three texts that end with
+   * NUL: its relative path, its size and its content. The content is empty if the file has only
+   * zeros. For all but a short text it is a checksum, followed by a text's numbers that may be ids.
+   */
+  | { readonly kind: "folder"; readonly bytes: Buffer }
+  /** `target` is present if the path is a symbolic link. */
+  | { readonly kind: "file"; readonly bytes: Buffer; readonly target?: string };
 
 /** No method rejects. */
 export interface Services {

@@ -5,7 +5,9 @@ import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa, type Options } from "execa";
 import type { Test } from "tap";
+import type { NoResult } from "../../harness/rig/services.ts";
 import { count } from "../../harness/workload/requests/commands/count.ts";
+import type { Look } from "../../harness/workload/requests/commands/look.ts";
 import { LocalServices } from "./local-services.ts";
 
 export const PASSWORD = `o'pen "se$ame" \\ é`;
@@ -63,10 +65,13 @@ export function counterOf(folder: string, programs: readonly string[], env: Node
   mkdirSync(join(bin, "home"));
   const services = new LocalServices(join(bin, "home"), { ...env, PATH: bin });
   const command = { kind: "count", service: "db" } as const;
-  return async () => {
-    const counts = await count(command, services, 60_000);
-    return "error" in counts ? counts : Object.fromEntries(counts);
-  };
+  const look = () => count(command, services, 60_000);
+  return Object.assign(async () => rowsOf(await look()), { look });
+}
+
+export function rowsOf(look: Look | NoResult) {
+  if ("error" in look) return look;
+  return Object.fromEntries([...look].map(([name, { rows }]) => [name, rows]));
 }
 
 /** What MySQL and MariaDB share. Root has no password yet. */

@@ -1,8 +1,15 @@
 /** `Services` on this machine: every service is a folder, and a command a local process. */
 import { spawn } from "node:child_process";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { once } from "node:events";
 import { resolve } from "node:path";
 import { buffer, text } from "node:stream/consumers";
+import {
+  FILE_BYTES_MAX,
+  HEADER_BYTES,
+  Reply,
+  splitFrames,
+} from "../../harness/docker/commands/frames.ts";
+import { PROCESSES } from "../../harness/docker/commands/processes.ts";
 import type { ServiceCommand, ServicePath, Services } from "../../harness/rig/services.ts";
 
 export class LocalServices implements Services {
@@ -34,14 +41,13 @@ export class LocalServices implements Services {
     return status === null ? { error: "TIMEOUT" } : { status, stdout, stderr };
   }
 
-  async inspect({ path }: ServicePath): ReturnType<Services["inspect"]> {
-    const place = resolve(this.#folder, path);
-    try {
-      if ((await stat(place)).isFile()) return { kind: "file", bytes: await readFile(place) };
-      const entries = await readdir(place, { recursive: true, withFileTypes: true });
-      return { kind: "folder", files: entries.filter((entry) => entry.isFile()).length };
-    } catch {
-      return { kind: "absent" };
-    }
+  /** With the product's own Perl, but without a root of its own. */
+  async inspect({ service, path }: ServicePath): ReturnType<Services["inspect"]> {
+    const program = `${PROCESSES}\nmy @end = eval { look_at @ARGV }; reply(@end ? @end : ("x", $@))`;
+    const child = spawn("perl", ["-e", program, "--", resolve(this.#folder, path)]);
+    const reply = new Reply(service, FILE_BYTES_MAX);
+    const take = splitFrames(HEADER_BYTES, (kind, bytes) => reply.take(kind, bytes));
+    await once(child.stdout.on("data", take), "end");
+    return reply.asContent();
   }
 }

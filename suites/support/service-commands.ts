@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
-import type { Services } from "../../harness/rig/services.ts";
+import type { NoResult, PathContent, Services } from "../../harness/rig/services.ts";
 
 export const WITHIN_MS = 60_000;
 /** The number of that system call. The stand-in images have few programs. */
@@ -84,13 +84,28 @@ export async function checkCommands(t: Test, services: Services, service: string
   t.same(stranger, { error: "stranger is not running" });
 }
 
+/** The name, size and content of each file of a folder. */
+export function filesIn(found: PathContent | NoResult): string[][] {
+  const listing = "kind" in found && found.kind === "folder" ? found.bytes.toString() : "";
+  return [...listing.matchAll(/(.*?)\0(.*?)\0(.*?)\0/gs)].map(([, ...fields]) => fields);
+}
+
 export async function checkPaths(t: Test, services: Services, service: string) {
   const look = (path: string, where = `${service}-bare`) =>
     services.inspect({ service: where, path, timeoutMs: WITHIN_MS });
   const file = (text: string) => ({ kind: "file", bytes: Buffer.from(text) });
   t.same(await look("/bound/inner/note"), file("bound"), `${service}: a bound file`);
-  t.same(await look("/bound"), { kind: "folder", files: 3 }, "a link counts as one file");
-  t.same(await look("/bound/absolute"), file("bare-name\n"), "a link stays in the service's root");
+  const files = filesIn(await look("/bound"));
+  t.equal(files.length, 3, "a link counts as one file");
+  t.has(
+    files.toSorted((left, right) => String(left).localeCompare(String(right))),
+    [
+      ["absolute", "13", "/etc/hostname"],
+      ["inner/note", "5", "bound"],
+    ],
+  );
+  const linked = { ...file("bare-name\n"), target: "/etc/hostname" };
+  t.same(await look("/bound/absolute"), linked, "a link stays in the service's root");
   for (const path of ["/bound/outside", "/../../usr/bin/perl", "/bound/inner/note/below"])
     t.same(await look(path), { kind: "absent" }, path);
   await shellIn(services, service)("mkfifo pipe; : >'- odd\n'");

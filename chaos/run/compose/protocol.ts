@@ -106,7 +106,9 @@ export interface ServiceCalls {
   inspectOutside(
     place: ServicePath,
   ): Promise<
-    NoResult | Exclude<PathContent, { kind: "file" }> | { kind: "file"; readonly bytes: number }
+    | NoResult
+    | Extract<PathContent, { kind: "absent" }>
+    | { readonly kind: "file" | "folder"; readonly bytes: number; readonly target?: string }
   >;
   nextPart(id: number): { readonly base64: string; readonly isLast: boolean };
 }

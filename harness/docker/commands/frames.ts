@@ -12,7 +12,7 @@ export const HEADER_BYTES = 5;
 
 export const NOT_RUNNING = "is not running";
 
-/** `o` is output or a part of a file, and `e` is error output. Any other kind ends the reply. */
+/** `o` is output or a part of a file or listing, and `e` is error output. Any other kind ends the reply. */
 type TakeFrame = (kind: string, bytes: Buffer) => void;
 
 /** Returns the function that takes a stream's chunks. A header ends with the frame's length. */
@@ -76,9 +76,10 @@ export class Reply {
 
   asContent(): PathContent | NoResult {
     if (this.#end?.kind === "a") return { kind: "absent" };
-    if (this.#end?.kind === "d") return { kind: "folder", files: Number(this.#end.text) };
-    if (this.#end?.kind === "f") return { kind: "file", bytes: Buffer.concat(this.#output) };
-    return this.#failure();
+    const bytes = Buffer.concat(this.#output);
+    if (this.#end?.kind === "d") return { kind: "folder", bytes };
+    if (this.#end?.kind !== "f") return this.#failure();
+    return { kind: "file", bytes, ...(this.#end.text !== "" && { target: this.#end.text }) };
   }
 
   #failure(): NoResult {

@@ -7,6 +7,7 @@ export const PROCESSES = String.raw`use strict;
 
 my ($ENOENT, $EINTR, $ENOTDIR) = (2, 4, 20);
 my $CHUNK_BYTES = 1 << 18;
+my $SHORT_BYTES = 1 << 12;
 my $NOT_RUNNING = "is not running";
 
 # A host that freezes its guest interrupts every call that blocks.
@@ -38,27 +39,68 @@ sub read_file {
 # A process loses its root before the kernel kills the others of its namespace.
 sub is_alive { $_[0] && defined readlink "/proc/$_[0]/root" }
 
-sub count_files {
-  my @folders = @_;
-  my $count = 0;
+# Adds up the words of each sector, and chains those sums. Zeros alone leave it at 0.
+sub checksum {
+  my ($sum, $bytes) = @_;
+  return $sum if !$sum && $bytes !~ /[^\0]/;
+  $sum = 1 + ($sum * 48271 + unpack("%64Q*", $_ . "\0" x 7) % 4294967291) % 4294967291
+    for unpack "(a512)*", $bytes;
+  return $sum;
+}
+
+# As PathContent describes it. A text of one chunk is summed without its ids, dates and times.
+sub content_of {
+  my ($path) = @_;
+  open my $file, "<:raw", $path or return $! == $ENOENT ? undef : die "cannot read $path: $!\n";
+  my $read = sub { read_some($file) // die "cannot read $path: $!\n" };
+  my $bytes = $read->();
+  my ($sum, @ids) = (0);
+  if (length $bytes < $CHUNK_BYTES && $bytes !~ /\0/) {
+    return $bytes if length $bytes <= $SHORT_BYTES && utf8::decode(my $copy = $bytes);
+    $bytes =~ s/(?<!\d)(1[0-4]\d{8})(?!\d)/push @ids, $1; "id"/ge;
+    $bytes =~ s/\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d(\.\d+)?/time/g;
+  }
+  for (; $bytes ne ""; $bytes = $read->()) { $sum = checksum $sum, $bytes }
+  return $sum ? join " ", sprintf("%x", $sum), @ids : "";
+}
+
+# A link is not followed: its content is its target. A file that vanishes meanwhile is left out.
+sub list_files {
+  my ($root) = @_;
+  my @folders = ("");
+  my $listing = "";
   while (defined(my $folder = pop @folders)) {
     my $entries;
-    if (!opendir $entries, $folder) {
+    if (!opendir $entries, "$root/$folder") {
       next if $! == $ENOENT;
-      die "cannot list $folder: $!\n";
+      die "cannot list $root/$folder: $!\n";
     }
-    for my $name (readdir $entries) {
-      next if $name eq "." || $name eq "..";
-      if (!lstat "$folder/$name") {
-        die "cannot list $folder: $!\n" if $! != $ENOENT;
+    for my $name (map { "$folder$_" } grep { $_ ne "." && $_ ne ".." } readdir $entries) {
+      my $path = "$root/$name";
+      my $size = (lstat $path)[7];
+      if (!defined $size) {
+        die "cannot list $root/$folder: $!\n" if $! != $ENOENT;
       } elsif (-d _) {
-        push @folders, "$folder/$name";
+        push @folders, "$name/";
       } else {
-        $count += 1;
+        my $content = (-f _ ? content_of $path : readlink($path) // "") // next;
+        $listing .= "$name\0$size\0$content\0";
+        reply "o", substr $listing, 0, $CHUNK_BYTES, "" or exit if length $listing > $CHUNK_BYTES;
       }
     }
   }
-  return $count;
+  reply "o", $listing or exit;
+  return "";
+}
+
+# Where the path's links lead, or nothing if it is no link. Linux follows at most 40.
+sub target_of {
+  my ($path) = @_;
+  for (1 .. 40) {
+    my $link = readlink($path) // last;
+    $path = $link =~ m{^/} ? $link : ($path =~ s{[^/]*\z}{}r) . $link;
+  }
+  return $path eq $_[0] ? "" : $path;
 }
 
 sub send_file {
@@ -77,10 +119,10 @@ sub look_at {
     return "a", "" if $! == $ENOENT || $! == $ENOTDIR;
     die "cannot read $path: $!\n";
   }
-  return "d", count_files $path if -d _;
+  return "d", list_files $path if -d _;
   die "has neither a file nor a folder at $path\n" if !-f _;
   send_file $path;
-  return "f", "";
+  return "f", target_of $path;
 }
 
 # The process takes the service's root, so no link leads out of it. It must end afterwards.

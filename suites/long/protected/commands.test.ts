@@ -12,6 +12,7 @@ import {
   checkCommands,
   checkExit,
   checkPaths,
+  filesIn,
   shellIn,
   toolServices,
   WITHIN_MS,
@@ -69,7 +70,7 @@ async function checkSizes(t: Test, services: Services, service: string, scale: n
   const look = (path: string) =>
     timed(path, services.inspect({ service, path, timeoutMs: WITHIN_MS }));
   t.same(await look("large"), { length });
-  t.same(await look("many"), { kind: "folder", files });
+  t.equal(filesIn(await look("many")).length, files);
   t.same(await look("none"), { kind: "absent" });
   t.match(await timed("a command", shell("true")), { status: 0 });
 }

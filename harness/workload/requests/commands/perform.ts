@@ -6,10 +6,20 @@ import type { Command, Exec } from "../syntax/commands.ts";
 import type { Sent } from "../syntax/conditions.ts";
 import { render } from "../syntax/variables.ts";
 import { count } from "./count.ts";
+import type { Look } from "./look.ts";
 
 interface Filling extends Sent {
   /** The reply gets `bytes`. */
   readonly needsBytes: boolean;
+}
+
+interface CountReply extends HttpReply {
+  readonly look: Look;
+}
+
+/** Undefined unless it is the reply to a `COUNT`. */
+export function lookIn(reply: HttpReply): Look | undefined {
+  return (reply as Partial<CountReply>).look;
 }
 
 /**
@@ -21,12 +31,14 @@ export async function perform(
   sent: Filling,
   services: Services,
   timeoutMs: number,
-): Promise<HttpReply | HttpFailure> {
+): Promise<HttpReply | CountReply | HttpFailure> {
   if (command.kind === "exec") return execute(command, sent, services, timeoutMs);
-  const counts = await count(command, services, timeoutMs);
-  if ("error" in counts) return { kind: "fail", error: counts.error };
-  const body = JSON.stringify(Object.fromEntries(counts));
-  return { status: statusOfExit(0), exitStatus: 0, headers: {}, body };
+  const look = await count(command, services, timeoutMs);
+  if ("error" in look) return { kind: "fail", error: look.error };
+  const body = JSON.stringify(
+    Object.fromEntries([...look].map(([name, { rows }]) => [name, rows])),
+  );
+  return { status: statusOfExit(0), exitStatus: 0, headers: {}, body, look };
 }
 
 async function execute(

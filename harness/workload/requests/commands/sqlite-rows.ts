@@ -1,18 +1,30 @@
-/** Counts the rows in a copy of a SQLite database, in memory. */
+/** Measures the tables in a copy of a SQLite database, in memory. */
+import { setImmediate } from "node:timers/promises";
+import type { Database } from "@sqlite.org/sqlite-wasm";
+import type { Look, TableLook } from "./look.ts";
 import type { SqliteFiles } from "./sqlite-copy.ts";
+import { Tally } from "./tally.ts";
 
 /** A virtual table has no pages. Its rows are in ordinary tables, if they are in the file at all. */
 const TABLES = `SELECT name FROM sqlite_schema
   WHERE type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*'`;
+/** A column that is computed at each read may need a function that only the application has. */
+const STORED_COLUMNS = "SELECT name FROM pragma_table_xinfo(?) WHERE hidden <> 2";
+/** The header's field for the encoding, which is 2 or 3 for UTF-16. */
+const ENCODING_AT = 59;
+/** The clients of the workload run between two turns. */
+const ROWS_PER_TURN = 1_000;
 
 /**
  * SQLite itself replays the log, or rolls back the journal.
  * @throws if the file is no database, or is damaged
  */
-export async function rowsOfSqlite(files: SqliteFiles): Promise<ReadonlyMap<string, number>> {
+export async function lookAtSqlite(files: SqliteFiles): Promise<Look> {
+  if ([2, 3].includes(files.database[ENCODING_AT] ?? 0) && files.database.indexOf("SQLite") === 0)
+    throw new Error("COUNT cannot read its encoding, UTF-16. Use EXEC with sqlite3 instead");
   // Loaded here, since few files need it. A new instance has an empty file system.
   const { default: start } = await import("@sqlite.org/sqlite-wasm");
-  const { capi, oo1, config } = await start();
+  const { capi, oo1, config, wasm } = await start();
   // It would print each error that it also throws, and each recovery.
   Object.assign(config, { warn: () => undefined });
   const contents = { "/db": files.database, "/db-journal": files.journal, "/db-wal": files.wal };
@@ -22,12 +34,37 @@ export async function rowsOfSqlite(files: SqliteFiles): Promise<ReadonlyMap<stri
   try {
     // Otherwise the log needs shared memory, which this build lacks.
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
-    const names = database.selectValues(TABLES).map(String);
-    // An index may need a collation that only the application has.
-    const countOf = (name: string): unknown =>
-      database.selectValue(`SELECT count(*) FROM "${name.replaceAll('"', '""')}" NOT INDEXED`);
-    return new Map(names.map((name) => [name, Number(countOf(name))]));
+    // Only the application has its own collations. A scan needs their names, but compares nothing.
+    const addCollation = (_context: number, _database: number, _encoding: number, name: number) =>
+      capi.sqlite3_create_collation(
+        database,
+        wasm.cstrToJs(name) ?? "",
+        capi.SQLITE_UTF8,
+        0,
+        () => 0,
+      );
+    capi.sqlite3_collation_needed(database, 0, wasm.installFunction("v(ppip)", addCollation));
+    const look = new Map<string, TableLook>();
+    for (const name of database.selectValues(TABLES).map(String))
+      look.set(name, await lookAtTable(database, name));
+    return look;
   } finally {
     database.close();
   }
+}
+
+async function lookAtTable(database: Database, table: string): Promise<TableLook> {
+  const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+  const columns = database.selectValues(STORED_COLUMNS, [table]).map(String);
+  const tally = new Tally();
+  for (const column of columns) tally.figuresOf(column);
+  const rows = database.prepare(
+    `SELECT ${columns.map(quoted).join()} FROM ${quoted(table)} NOT INDEXED`,
+  );
+  for (let row = 0; rows.step(); row += 1) {
+    tally.addRow(columns.map((column, index) => [column, rows.get(index)]));
+    if (row % ROWS_PER_TURN === 0) await setImmediate();
+  }
+  rows.finalize();
+  return tally.look;
 }

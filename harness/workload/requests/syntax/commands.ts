@@ -24,6 +24,8 @@ export type Command = Count | Exec;
 
 /** As the Compose Specification allows it. */
 const SERVICE_AND_REST = /^([\w.-]+)(?:\s+(.+))?$/;
+/** As in a shell, a remark starts with a word that starts with `#`, outside quotes. */
+const PATH_AND_REMARK = /^(?:(["'])(.+?)\1|(.*?))(?:(?:^|\s+)#.*)?$/;
 
 /**
  * @param raw with the lines of a file that it includes
@@ -59,9 +61,10 @@ export function compileCommand(
   return { command: { kind: "exec", service, script, variables }, url, body };
 }
 
-function countOf(service: string, path: string | undefined, [body]: readonly Line[]): Count {
+function countOf(service: string, rest: string | undefined, [body]: readonly Line[]): Count {
   if (body !== undefined)
     throw mistake(body, "COUNT has no headers or body", "Put a line with ### between requests.");
-  if (path === undefined) return { kind: "count", service };
-  return { kind: "count", service, path: path.replace(/^(["'])(.+)\1$/, "$2") };
+  const [, , quoted, bare] = PATH_AND_REMARK.exec(rest ?? "") ?? [];
+  const path = quoted ?? bare;
+  return { kind: "count", service, ...(path && { path }) };
 }

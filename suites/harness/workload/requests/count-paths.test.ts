@@ -9,7 +9,7 @@ import { count } from "../../../../harness/workload/requests/commands/count.ts";
 import { Application } from "../../../../harness/workload/requests/sending/application.ts";
 import { NO_WRITE } from "../../../../harness/workload/requests/sending/inquiry.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
-import { counterOf, oddCounts } from "../../../support/counted-stores.ts";
+import { counterOf, oddCounts, rowsOf } from "../../../support/counted-stores.ts";
 import { LocalServices } from "../../../support/local-services.ts";
 import { endpointOf } from "../bench.ts";
 
@@ -34,8 +34,7 @@ function serviceWith(stateAt: (asked: number) => State): Services {
 }
 
 async function counted(services: Services, path = "/db", timeoutMs = 60_000) {
-  const counts = await count({ kind: "count", service: "web", path }, services, timeoutMs);
-  return "error" in counts ? counts : Object.fromEntries(counts);
+  return rowsOf(await count({ kind: "count", service: "web", path }, services, timeoutMs));
 }
 
 await t.test("a SQLite file's tables include its log, and exclude a hot journal's", async (t) => {

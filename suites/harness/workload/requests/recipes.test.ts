@@ -47,7 +47,10 @@ class Tables extends Shop {
       );
       return { status: 0, stdout, stderr: "" };
     },
-    inspect: async () => ({ kind: "folder", files: this.#count("photos") + this.orphans }) as const,
+    inspect: async () => {
+      const listing = "photo\u00001\0x\0".repeat(this.#count("photos") + this.orphans);
+      return { kind: "folder", bytes: Buffer.from(listing) } as const;
+    },
   };
 
   #count(table: string): number {
