@@ -8,7 +8,16 @@ import type { Test } from "tap";
 import type { NoResult } from "../../harness/rig/services.ts";
 import { count } from "../../harness/workload/requests/commands/count.ts";
 import type { Look } from "../../harness/workload/requests/commands/look.ts";
+import { nextId } from "../../harness/workload/requests/ids.ts";
 import { LocalServices } from "./local-services.ts";
+import {
+  figuresIn,
+  insertOf,
+  type Run,
+  type Store,
+  tableIn,
+  testContents,
+} from "./store-contents.ts";
 
 export const PASSWORD = `o'pen "se$ame" \\ é`;
 export const ODD_NAMES = [
@@ -25,8 +34,13 @@ export const ODD_NAMES = [
 ];
 export const oddCounts = (names = ODD_NAMES) => Object.fromEntries(names.map((it) => [it, 1]));
 
+/** A test, or a benchmark. */
+export interface Owner {
+  teardown(cleanUp: () => unknown): void;
+}
+
 /** Its path is short enough for a socket. It has `PASSWORD` in the file `secret`. */
-export function scratchFolder(t: Test): string {
+export function scratchFolder(t: Owner): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-count-"));
   chmodSync(folder, 0o777);
   writeFileSync(join(folder, "secret"), `${PASSWORD}\n`);
@@ -34,27 +48,29 @@ export function scratchFolder(t: Test): string {
   return folder;
 }
 
-/** Resolves once the server has printed `ready`. */
+/** Resolves once the server has printed `ready`, with the function that stops it. */
 export async function startServer(
-  t: Test,
+  t: Owner,
   [program = "", ...args]: readonly string[],
   ready: RegExp,
   options: Pick<Options, "env" | "uid" | "gid" | "cwd" | "killSignal"> = {},
-): Promise<void> {
+): Promise<() => Promise<void>> {
   const server = execa(program, args, {
     killSignal: "SIGKILL",
     ...options,
     all: true,
     reject: false,
   });
-  t.teardown(async () => {
+  const stop = async (): Promise<void> => {
     server.kill();
     await server;
-  });
+  };
+  t.teardown(stop);
   await new Promise<void>((resolve, reject) => {
     createInterface(server.all).on("line", (line) => ready.test(line) && resolve());
     void server.then(({ all }) => reject(new Error(`${program} exited: ${all}`)));
   });
+  return stop;
 }
 
 /** `COUNT db` in a service with these programs and this environment. */
@@ -66,12 +82,47 @@ export function counterOf(folder: string, programs: readonly string[], env: Node
   const services = new LocalServices(join(bin, "home"), { ...env, PATH: bin });
   const command = { kind: "count", service: "db" } as const;
   const look = () => count(command, services, 60_000);
-  return Object.assign(async () => rowsOf(await look()), { look });
+  return Object.assign(async () => rowsOf(await look()), {
+    look,
+    services,
+    env: { ...env, PATH: bin },
+  });
 }
 
 export function rowsOf(look: Look | NoResult) {
   if ("error" in look) return look;
   return Object.fromEntries([...look].map(([name, { rows }]) => [name, rows]));
+}
+
+async function testMysqlContents(t: Test, look: Store["look"], run: Run) {
+  const id = nextId();
+  const wide = Array.from({ length: 1_000 }, (_, index) => `n${index} int DEFAULT 2`);
+  await run(`CREATE DATABASE more; USE more;
+    CREATE TABLE accounts (owner varchar(40), balance decimal(14, 2), note text, seen datetime);
+    CREATE TABLE wide (${wide.join()}); INSERT INTO wide (n0) VALUES (1), (${id});
+    CREATE TABLE kinds (\`a"'\`\`<b> SUM(\` int(5) zerofill, weight bigint unsigned, c1 double, bits bit(3),
+      bytes blob, upload longblob, doc json, place point, kind enum('x'), clock time, born year,
+      old varchar(9) CHARACTER SET latin1, twice int AS (bits * 2), numbers longtext);
+    INSERT INTO kinds VALUES
+      (5, ~0, -1e300, 5, CONCAT(0xff, '${id}'), REPEAT(0xfe, 9999), '[1]', POINT(1, 2), 'x', NOW(), 2020, 'é', DEFAULT, ''),
+      (6, 1, -0.5, 1, 0xff, '', '{}', POINT(3, 4), NULL, NOW(), 2021, '', DEFAULT, REPEAT('1100 ', 1000000));`);
+  await testContents(t, { look, fill: (rows) => run(`USE more; ${insertOf(rows)}`) });
+  const seen = await look();
+  t.hasStrict(tableIn(seen, "wide").columns.get("n999"), { filled: 2, sum: 4 });
+  const kinds = tableIn(seen, "kinds");
+  t.equal(figuresIn(kinds, "sum"), "11 1 -0.5 6 0 0 0 0 0 0 0 0 12 0");
+  t.equal(figuresIn(kinds, "filled"), "2 2 2 2 2 1 2 2 1 2 2 1 2 1");
+  t.match(kinds.rowsWithIds, [
+    {
+      "a\"'`<b> SUM(": 5,
+      weight: "18446744073709551615",
+      bytes: `ÿ${id}`,
+      upload: /^#\w+$/,
+      doc: [1],
+      old: "é",
+    },
+  ]);
+  await run("DROP DATABASE more");
 }
 
 /** What MySQL and MariaDB share. Root has no password yet. */
@@ -94,6 +145,12 @@ export async function testMysql(t: Test, folder: string, client: string): Promis
     "CREATE TABLE `o``ther`.orders (n int) ENGINE = MyISAM",
     "CREATE VIEW shop.recent AS SELECT * FROM shop.orders",
   ]);
+  await testMysqlContents(t, counter({}).look, (input) =>
+    execa(client, ["--no-defaults", "-uroot", "--default-character-set=utf8mb4"], {
+      env: socket,
+      input,
+    }),
+  );
   const password = `'${PASSWORD.replace(/['\\]/g, "\\$&")}'`;
   const input = `CREATE USER app@localhost IDENTIFIED BY ${password}; GRANT ALL ON shop.* TO app@localhost;
     ALTER USER root@localhost IDENTIFIED BY ${password};`;

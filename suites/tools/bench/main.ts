@@ -17,6 +17,7 @@ import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
 import { countCost } from "./count-cost.ts";
+import { countLook } from "./count-look.ts";
 import { failovers, seriesCost } from "./failovers.ts";
 import {
   falseFailovers,
@@ -127,6 +128,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: applicationSeries("gitea"),
   },
   "count-cost": { title: "A run of the guest book with `COUNT`, `compose`", measure: countCost },
+  "count-look": { title: "One look of `COUNT`", measure: countLook },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
   answer: { title: "The distance guide's answer, `compose`", measure: answerTime },

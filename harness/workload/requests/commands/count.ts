@@ -12,7 +12,7 @@ import { NO_CLIENT, STORE_SCRIPT, storeVariables } from "./store-script.ts";
 import { type Table, TableNames } from "./table-names.ts";
 import { summaryOf, Tally } from "./tally.ts";
 
-/** store-script.ts describes the lines. */
+/** store-queries.ts describes the lines. */
 const LINE = v.tupleWithRest([v.string(), v.nullable(v.string()), v.string()], v.unknown());
 /** The exit status if the service has no `sh`. */
 const NO_PROGRAM = 127;

@@ -35,14 +35,10 @@ export async function lookAtSqlite(files: SqliteFiles): Promise<Look> {
     // Otherwise the log needs shared memory, which this build lacks.
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
     // Only the application has its own collations. A scan needs their names, but compares nothing.
-    const addCollation = (_context: number, _database: number, _encoding: number, name: number) =>
-      capi.sqlite3_create_collation(
-        database,
-        wasm.cstrToJs(name) ?? "",
-        capi.SQLITE_UTF8,
-        0,
-        () => 0,
-      );
+    const addCollation = (_context: number, _database: number, _encoding: number, at: number) => {
+      const name = wasm.cstrToJs(at) ?? "";
+      capi.sqlite3_create_collation_v2(database, name, capi.SQLITE_UTF8, 0, () => 0, 0);
+    };
     capi.sqlite3_collation_needed(database, 0, wasm.installFunction("v(ppip)", addCollation));
     const look = new Map<string, TableLook>();
     for (const name of database.selectValues(TABLES).map(String))

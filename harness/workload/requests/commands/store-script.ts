@@ -1,9 +1,9 @@
 /**
- * The shell script with which `COUNT` asks a database server for the rows of its tables. It logs in
- * as the official images configure it, and needs nothing but `sh` and the server's client. For each
- * table it prints one line of JSON: `[database, schema, table, rows]`. The schema is null if the
- * server has none.
+ * The shell script with which `COUNT` sends store-queries.ts to a database server. It logs in as the
+ * official images and Bitnami's configure it, and needs nothing but `sh` and the server's client.
  */
+import { idPrefixes } from "../ids.ts";
+import { mongodbQuery, mysqlQuery, postgresQuery } from "./store-queries.ts";
 
 /** The script's exit status if the service has none of the clients. */
 export const NO_CLIENT = 97;
@@ -23,10 +23,13 @@ setting() {
 has() { command -v "$1" >/dev/null; }
 `;
 
-/** A table that inherits, as a partition does, is counted with its parent. */
+/** In Bitnami's image, the user owns only one database, and `postgres` may have its own password. */
 const POSTGRES = String.raw`
 count_postgres() {
-  PGUSER=$(setting POSTGRES_USER) && password=$(setting POSTGRES_PASSWORD) || exit
+  PGUSER=$(setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRESQL_USER POSTGRES_USERNAME) || exit
+  password=$(setting POSTGRESQL_POSTGRES_PASSWORD POSTGRES_POSTGRES_PASSWORD) || exit
+  if [ -n "$password" ]; then PGUSER=; else password=$(setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD) || exit; fi
+  [ -z "$POSTGRESQL_PORT_NUMBER" ] || export PGPORT="$POSTGRESQL_PORT_NUMBER"
   [ -n "$PGUSER" ] || PGUSER=postgres
   [ -z "$password" ] || export PGPASSWORD="$password"
   if [ -r "$PGDATA/postmaster.pid" ]; then
@@ -42,20 +45,6 @@ count_postgres() {
     printf '%s\n' "\\set database $database" "$FAULTLINE_POSTGRES"
   done | "$@"
 }
-`;
-
-const POSTGRES_SQL = String.raw`
-SELECT 'dbname=''' || regexp_replace(datname, $$(['\\])$$, $$\\\1$$, 'g') || '''' AS target
-FROM pg_database WHERE oid = :database \gset
-\connect -reuse-previous=on :target
-BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-SELECT format('SELECT json_build_array(current_database(), %1$L, %2$L, count(*)) FROM %1$I.%2$I',
-  nspname, relname)
-FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
-  AND nspname NOT IN ('pg_catalog', 'information_schema')
-  AND c.oid NOT IN (SELECT inhrelid FROM pg_inherits) \gexec
-COMMIT;
 `;
 
 /** If the environment does not give root's password, the application's user counts its database. */
@@ -74,94 +63,46 @@ count_mysql() {
   export MYSQL_PWD
   set -- "$1" --protocol=socket -hlocalhost --user="$user" --default-character-set=utf8mb4 -BNr
   statements=$("$@" -e "$FAULTLINE_MYSQL") || exit
-  printf '%s\n' 'SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ;' \
+  printf '%s\n' "SET sql_mode = '';" 'SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ;' \
     'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY;' "$statements" | "$@"
 }
 `;
 
-/** Prints the statements that count. They are in hex, so the client reads no name as its command. */
-const MYSQL_SQL = `
-SELECT CONCAT('SET @count = CONVERT(0x', HEX(CONCAT(
-    'SELECT JSON_ARRAY(CONVERT(0x', HEX(table_schema), ' USING utf8mb4), NULL, CONVERT(0x',
-    HEX(table_name), ' USING utf8mb4), COUNT(*)) FROM \`', REPLACE(table_schema, '\`', '\`\`'),
-    '\`.\`', REPLACE(table_name, '\`', '\`\`'), '\`')),
-  ' USING utf8mb4); PREPARE counting FROM @count; EXECUTE counting;')
-FROM information_schema.tables
-WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')
-  AND CAST(table_schema AS BINARY) NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
-`;
-
-/** The `mongo` shell cannot read its environment, so the login goes to standard input. */
-const MONGODB = String.raw`
-count_mongodb() {
-  user=$(setting MONGO_INITDB_ROOT_USERNAME) || exit
-  password=$(setting MONGO_INITDB_ROOT_PASSWORD) || exit
-  printf '%s\n%s\n%s' "$FAULTLINE_TIMEOUT_MS" "$user" "$password" |
-    "$1" --quiet --norc --eval "$FAULTLINE_MONGODB"
-}
-`;
-
 /**
- * Each command costs mongosh several milliseconds, so one counts many collections, from MongoDB 4.4
- * (wire version 9). Only a replica set has snapshots, from 5.0 (13), and only of plain collections.
+ * The `mongo` shell cannot read its environment, so the login goes to standard input. The name of
+ * the server's socket has its port.
  */
-const MONGODB_JS = String.raw`
-const input = typeof process === "undefined" ? cat("/dev/stdin") : require("fs").readFileSync(0, "utf8");
-const [timeoutMs, user, ...password] = input.split("\n");
-function run(name, command) {
-  const reply = db.getSiblingDB(name).runCommand(command);
-  if (!reply.ok) throw new Error(reply.errmsg);
-  return reply;
-}
-if (user) db.getSiblingDB("admin").auth(user, password.join("\n"));
-db.getMongo().setReadPref("primaryPreferred");
-function count(name, collections, options) {
-  const stagesOf = (index) => [{ $count: "rows" }, { $addFields: { index } }];
-  const others = collections.slice(1).map((coll, index) => ({ $unionWith: { coll, pipeline: stagesOf(index + 1) } }));
-  const pipeline = stagesOf(0).concat(others);
-  const command = { aggregate: collections[0], pipeline, cursor: { batchSize: 1000 }, maxTimeMS: Number(timeoutMs) };
-  const rows = collections.map(() => 0);
-  for (const found of run(name, Object.assign(command, options)).cursor.firstBatch)
-    rows[found.index] = Number(found.rows);
-  print(collections.map((it, index) => JSON.stringify([name, null, it, rows[index]])).join("\n"));
-}
-for (const { name } of run("admin", { listDatabases: 1, nameOnly: true }).databases) {
-  if (name === "local" || name === "config") continue;
-  const plain = [];
-  for (const info of db.getSiblingDB(name).getCollectionInfos()) {
-    if (info.type === "view" || info.name.startsWith("system.")) continue;
-    if (info.type === "collection" && !info.options.capped) plain.push(info.name);
-    else count(name, [info.name], {});
-  }
-  const { maxWireVersion, lastWrite } = run("admin", { isMaster: 1 });
-  const atClusterTime = maxWireVersion >= 13 && lastWrite && lastWrite.opTime.ts;
-  const options = atClusterTime ? { readConcern: { level: "snapshot", atClusterTime } } : {};
-  while (plain.length > 0) count(name, plain.splice(0, maxWireVersion >= 9 ? 100 : 1), options);
+const MONGODB = `
+count_mongodb() {
+  user=$(setting MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER) || exit
+  password=$(setting MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD) || exit
+  if [ -z "$password" ]; then user=; elif [ -z "$user" ]; then user=root; fi
+  port=$MONGODB_PORT_NUMBER
+  for socket in /tmp/mongodb-27017.sock /tmp/mongodb-*.sock; do
+    [ -z "$port" ] && [ -S "$socket" ] && port=\${socket#*-} && port=\${port%.sock}
+  done
+  printf '%s\\n%s\\n%s' "$FAULTLINE_TIMEOUT_MS" "$user" "$password" |
+    "$1" --quiet --norc --port "\${port:-27017}" --eval "$FAULTLINE_MONGODB"
 }
 `;
 
 /** An image may have the clients of other stores too, so the one whose server answers counts. */
 export const STORE_SCRIPT = `${SETTINGS}${POSTGRES}${MYSQL}${MONGODB}
 status=${NO_CLIENT}
-messages=
-ask() {
-  if counts=$("$@"); then printf %s "$counts"; exit; else status=$?; fi
-  messages="$messages
-$counts"
-}
+ask() { ("$@") && exit; status=$?; }
 if has psql; then ask count_postgres; fi
 if has mariadb; then ask count_mysql mariadb; elif has mysql; then ask count_mysql mysql; fi
 if has mongosh; then ask count_mongodb mongosh; elif has mongo; then ask count_mongodb mongo; fi
-printf %s "$messages"
 exit "$status"
 `;
 
 /** What the script needs in its environment. */
 export function storeVariables(timeoutMs: number): Readonly<Record<string, string>> {
+  const id = `(${idPrefixes().join("|")})[0-9]{6}`;
   return {
-    FAULTLINE_POSTGRES: POSTGRES_SQL,
-    FAULTLINE_MYSQL: MYSQL_SQL,
-    FAULTLINE_MONGODB: MONGODB_JS,
+    FAULTLINE_POSTGRES: postgresQuery(id),
+    FAULTLINE_MYSQL: mysqlQuery(id),
+    FAULTLINE_MONGODB: mongodbQuery(id),
     FAULTLINE_TIMEOUT_MS: `${Math.ceil(timeoutMs)}`,
   };
 }

@@ -1,10 +1,18 @@
 /** `COUNT` on real servers. MySQL and MongoDB are in suites/long/services/count.test.ts. */
+
+import { writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
-import t from "tap";
+import t, { type Test } from "tap";
 import { pathOf } from "../../../../harness/servers/adapter/programs.ts";
 import { galera } from "../../../../harness/servers/built-in/galera/galera.ts";
+import {
+  STORE_SCRIPT,
+  storeVariables,
+} from "../../../../harness/workload/requests/commands/store-script.ts";
+import { nextId } from "../../../../harness/workload/requests/ids.ts";
+import { find, startPostgres, USER } from "../../../support/counted-postgres.ts";
 import {
   counterOf,
   ODD_NAMES,
@@ -14,30 +22,20 @@ import {
   startServer,
   testMysql,
 } from "../../../support/counted-stores.ts";
-import { serverFile } from "../../../support/plain-postgres.ts";
 import { needs } from "../../../support/servers.ts";
+import {
+  figuresIn,
+  insertOf,
+  type Run,
+  type Store,
+  tableIn,
+  testContents,
+} from "../../../support/store-contents.ts";
 
 t.setTimeout(400_000);
-const NOBODY = 65_534;
-const find = async (program: string, PATH: string) =>
-  (await execa("/bin/sh", ["-c", `command -v ${program}`], { env: { PATH } })).stdout;
 
 await t.test("PostgreSQL: every table of every database", needs("postgres"), async (t) => {
-  const folder = scratchFolder(t);
-  const PGDATA = join(folder, "data");
-  const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
-  const options = { cwd: folder, env: { PATH: serverFile().path, PGDATA }, ...user };
-  const login = ["-U", "shop keeper", "--pwfile=secret", "--auth=scram-sha-256"];
-  await execa("initdb", [...login, "--no-locale", "--no-sync", "-EUTF8"], options);
-  const server = ["postgres", "-h", "", "-p", "5544", "-k", folder, "-F"];
-  await startServer(t, server, /ready to accept/, { ...options, killSignal: "SIGQUIT" });
-  const psql = await find(
-    "psql",
-    `${dirname(await find("initdb", options.env.PATH))}:${options.env.PATH}`,
-  );
-  const env = { PGHOST: folder, PGPORT: "5544", PGUSER: "shop keeper", PGPASSWORD: PASSWORD };
-  const run = (database: string, input: string) =>
-    execa(psql, ["-Xv", "ON_ERROR_STOP=1"], { env: { ...env, PGDATABASE: database }, input });
+  const { folder, run, counter } = await startPostgres(t);
   const quoted = (name: string) => `"${name.replaceAll('"', '""')}"`;
   const other = `host=x o'th\\er`;
   await run(
@@ -52,8 +50,6 @@ await t.test("PostgreSQL: every table of every database", needs("postgres"), asy
     CREATE SCHEMA audit; CREATE UNLOGGED TABLE audit.orders AS SELECT 1;`,
   );
   const secret = join(folder, "secret");
-  const settings = { PGDATA, PGHOST: "db", POSTGRES_USER: "shop keeper" };
-  const counter = (own: NodeJS.ProcessEnv) => counterOf(folder, [psql], { ...settings, ...own });
   const early = counter({ POSTGRES_PASSWORD_FILE: secret });
   const common = { ...oddCounts(), "audit.orders": 1 };
   t.strictSame(await early(), { ...common, orders: 9 });
@@ -74,6 +70,79 @@ await t.test("PostgreSQL: every table of every database", needs("postgres"), asy
   }
   await load;
 });
+
+await t.test("PostgreSQL: the content of its tables", needs("postgres"), async (t) => {
+  const { folder, start, stop, run, counter } = await startPostgres(t);
+  const bitnami = counter({
+    POSTGRES_USER: "",
+    POSTGRESQL_USERNAME: USER,
+    POSTGRESQL_PASSWORD: PASSWORD,
+  });
+  const { look, services } = bitnami;
+  await run(
+    "postgres",
+    "CREATE TABLE accounts (owner text, balance numeric, note text, seen timestamp)",
+  );
+  t.equal(figuresIn(tableIn(await look(), "accounts"), "filled"), "0 0 0 0", "an empty table");
+  await testContents(t, { look, fill: (rows) => run("postgres", insertOf(rows)) });
+  const argv = ["sh", "-c", STORE_SCRIPT];
+  const printed = await services.run({
+    service: "db",
+    argv,
+    env: storeVariables(60_000),
+    timeoutMs: 60_000,
+  });
+  t.match(
+    "stdout" in printed && printed.stdout.toString(),
+    /^(?!.*bob).*eve/s,
+    "only rows with ids leave the store",
+  );
+  await testKinds(t, look, (sql) => run("postgres", sql));
+
+  await run("postgres", "CREATE UNLOGGED TABLE cache ()");
+  await stop();
+  writeFileSync(join(folder, "data/standby.signal"), "");
+  await start();
+  t.strictSame(
+    await bitnami(),
+    { accounts: 8, kinds: 3, wide: 2 },
+    "a standby has no unlogged table",
+  );
+});
+
+async function testKinds(t: Test, look: Store["look"], run: Run) {
+  const id = nextId();
+  const wide = Array.from({ length: 1_000 }, (_, index) => `n${index} int DEFAULT 2`);
+  await run(`CREATE TABLE wide (${wide.join()}); INSERT INTO wide (n0) VALUES (1), (${id});
+    CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN price AS money;
+    CREATE TABLE kinds (gone int, "a""'%s $$" int8, line float8, weight numeric, cells price, bytes bytea,
+      doc json, list text[], words tsvector, mood mood, place point, flag bool, span interval,
+      class regclass, "__proto__" text, twice float8 GENERATED ALWAYS AS (line * 2) STORED);
+    ALTER TABLE kinds DROP gone;
+    INSERT INTO kinds VALUES
+      (9223372036854775807, 'NaN', 1.5, 2, '\\252${id}', E'{"a":\\n1}', '{x}', 'a b', 'ok', '(1,2)', true, '1 s', 'wide', repeat('x', 9999) || ' ${id}'),
+      (-9223372036854775808, '-Infinity', 'NaN', 3, '\\000', 'null', '{}', '', NULL, '(3,4)', false, '2 s', 'wide', ''),
+      (4, 0.25, 1e500, NULL, '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL);`);
+  const seen = await look();
+  t.hasStrict(tableIn(seen, "wide").columns.get("n999"), { filled: 2, sum: 4 });
+  const kinds = tableIn(seen, "kinds");
+  t.equal(figuresIn(kinds, "sum"), "4 0.25 1.5 5 0 0 0 0 0 0 0 0 0 0 0.5");
+  t.equal(figuresIn(kinds, "filled"), "3 3 3 2 2 2 2 1 1 2 2 2 2 1 3");
+  t.match(kinds.rowsWithIds, [
+    {
+      [`a"'%s $$`]: "9223372036854775807",
+      bytes: ` ${id}`,
+      doc: { a: 1 },
+      list: ["x"],
+      flag: true,
+    },
+  ]);
+  t.match(
+    JSON.stringify(kinds.rowsWithIds),
+    new RegExp(`"__proto__":"#\\w+ ${id}"`),
+    "a long cell",
+  );
+}
 
 await t.test("MariaDB: every table of every database", needs("galera"), async (t) => {
   const folder = scratchFolder(t);

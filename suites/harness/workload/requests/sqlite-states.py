@@ -35,5 +35,18 @@ with tempfile.TemporaryDirectory() as folder:
     db.executescript("BEGIN; DELETE FROM orders WHERE rowid % 2 = 0")
     keep("hot", path)  # 300 orders, and a part of a deletion that is not committed.
 
+    path = os.path.join(folder, "own")
+    db = sqlite3.connect(path, isolation_level=None)
+    db.create_collation("own", lambda left, right: (left > right) - (left < right))
+    db.create_function("own", 1, len, deterministic=True)
+    db.executescript("""PRAGMA page_size = 512;
+        CREATE TABLE words (word TEXT COLLATE own PRIMARY KEY, size AS (own(word))) WITHOUT ROWID;
+        INSERT INTO words VALUES ('a'), ('b'), ('c')""")
+    keep("own", path)  # It needs the application's collation and function.
+
+    path = os.path.join(folder, "wide")
+    sqlite3.connect(path).executescript("PRAGMA page_size = 512; PRAGMA encoding = 'UTF-16'; CREATE TABLE a (n)")
+    keep("utf16", path)
+
 target = pathlib.Path(__file__).with_suffix(".json.gz")
 target.write_bytes(gzip.compress(json.dumps(states).encode(), mtime=0))
