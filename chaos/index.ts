@@ -34,6 +34,7 @@ export type { Concern, Excuse } from "../harness/record/excuse.ts";
 export type { Loss } from "../harness/record/loss.ts";
 export type { OwnCalls } from "../harness/record/own-calls.ts";
 export type {
+  OwnWrite,
   ReadAllowances,
   ReadAnswer,
   ReadControls,
@@ -43,14 +44,15 @@ export type {
   RecordedReadBack,
   ReplyValue,
   RequestDetails,
+  Sighting,
   TotalAllowance,
+  WriteProgress,
 } from "../harness/record/request-details.ts";
 export type { QuotedExchange, Story, StoryRead } from "../harness/record/story.ts";
 export type {
   RecordedTotal,
   RecordedTotals,
   Tally,
-  WriteCounts,
 } from "../harness/record/totals.ts";
 export type {
   Call as ServiceCall,

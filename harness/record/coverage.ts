@@ -45,7 +45,9 @@ export const coverageSchema: v.GenericSchema<Coverage> = v.object({
       name: text,
       at: text,
       tableCount: v.exactOptional(v.number()),
-      tables: v.array(v.object({ name: text, isById: v.boolean(), columns: texts, varying: texts })),
+      tables: v.array(
+        v.object({ name: text, isById: v.boolean(), columns: texts, varying: texts }),
+      ),
       totals: texts,
       varying: texts,
       changed: texts,

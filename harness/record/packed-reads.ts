@@ -14,7 +14,6 @@ export const NO_CONTROLS: ReadControls<never> = {
   fresh: [],
   young: [],
   unwritten: [],
-  cut: [],
   newWrite: [],
   afterLogin: [],
   atRest: [],
@@ -25,19 +24,24 @@ export function mapAnswers<From, To>(
   read: ReadDescription<From>,
   change: (answer: From) => To,
 ): ReadDescription<To> {
-  const inGroups = <Name extends string>(
-    groups: Readonly<Record<Name, readonly From[]>>,
-  ): Record<Name, To[]> => {
-    const entries = Object.entries<readonly From[]>(groups);
-    const changed = entries.map(([name, answers]) => [name, answers.map(change)]);
-    return Object.fromEntries(changed) as Record<Name, To[]>;
-  };
-  const answers = Object.entries(read.answers).map(([id, it]) => [id, change(it)] as const);
+  const { proof, controls, answers, sightings, ...rest } = read;
+  const inList = (list: readonly From[]): To[] => list.map((answer) => change(answer));
+  const byId = (some: Readonly<Record<string, From>>): Record<string, To> =>
+    Object.fromEntries(Object.entries(some).map(([id, answer]) => [id, change(answer)]));
   return {
-    ...read,
-    proof: inGroups(read.proof),
-    controls: inGroups(read.controls),
-    answers: Object.fromEntries(answers),
+    ...rest,
+    proof: { stages: proof.stages.map(inList), before: byId(proof.before) },
+    controls: {
+      proven: controls.proven.map(inList),
+      fresh: controls.fresh.map(inList),
+      young: inList(controls.young),
+      unwritten: inList(controls.unwritten),
+      newWrite: inList(controls.newWrite),
+      afterLogin: inList(controls.afterLogin),
+      atRest: inList(controls.atRest),
+    },
+    answers: byId(answers),
+    ...(sightings && { sightings: sightings.map((it) => ({ ...it, answer: change(it.answer) })) }),
   };
 }
 

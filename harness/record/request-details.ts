@@ -8,12 +8,16 @@ import type { RecordedTotals } from "./totals.ts";
 
 /** One value of a reply. Rows about other writes are left out. */
 export interface ReplyValue {
-  /** Such as `$.lines[*].sku` in JSON, `/html/body/p/text()` in HTML, or `body/line` in text. */
+  /**
+   * Such as `$.lines[*].sku` in JSON, `/html/body/p/text()` in HTML, `body/line` in text, or
+   * `"orders"[*].state` in a `COUNT`. The sum of several numbers at one path is at `….sum()`.
+   */
   readonly path: string;
   /**
-   * With `{{id}}` for the write's id, and secrets hidden. A long one ends in its digest. An object,
+   * With `{{id}}` for the write's id, `{{time}}` for a date or time, and secrets hidden. An object,
    * an array and an element are `{…}`. One that differs from write to write is `…`. Null if it is null,
-   * empty or only zeros.
+   * empty or only zeros. In the history, any other is a number such as `#7`, unless the write has
+   * sent it or it shows a difference.
    */
   readonly value: string | null;
   /** How often the reply has this value at this path. */
@@ -51,34 +55,46 @@ export interface ReadAnswer<Value = ReplyValue> {
   readonly doubt?: string;
 }
 
+/** How far a write has come. Its *stage* is the number of its requests that have taken effect. */
+export interface WriteProgress {
+  /** How many of its requests were acknowledged. */
+  readonly acknowledged: number;
+  /** The same, or one more if that one may have reached the application. */
+  readonly sent: number;
+}
+
 /** A read's answers before the first fault. In the history, `Answer` is an index into `answers`. */
 export interface ReadProof<Answer = ReadAnswer> {
-  /** The last ones for the oldest writes. */
-  readonly whole: readonly Answer[];
-  /** Earlier ones for the writes of the proof, which later ones have replaced. */
-  readonly young: readonly Answer[];
-  /** For ids or keys that were never written. */
-  readonly unwritten: readonly Answer[];
-  /** For a write of several requests, without its last one. */
-  readonly cut: readonly Answer[];
+  /** By stage. The first are for ids that were never written, and the last for whole writes. */
+  readonly stages: readonly (readonly Answer[])[];
+  /** For single writes, by their ids. Each write must keep what it had. */
+  readonly before: Readonly<Record<string, Answer>>;
 }
 
 /** A read's answers after the faults, for writes that are not part of the load. */
 export interface ReadControls<Answer = ReadAnswer> {
-  /** For the writes of the proof. */
-  readonly proven: readonly Answer[];
-  /** The settled ones for new writes, which no fault has hit. */
-  readonly fresh: readonly Answer[];
-  /** Earlier ones for new writes, which later ones have replaced. */
+  /** For the writes of the proof, by stage. */
+  readonly proven: readonly (readonly Answer[])[];
+  /** For new writes, which no fault has hit, by stage. */
+  readonly fresh: readonly (readonly Answer[])[];
+  /** The first ones for the whole new writes. */
   readonly young: readonly Answer[];
   readonly unwritten: readonly Answer[];
-  readonly cut: readonly Answer[];
   /** For the last new write. Empty if the application acknowledged none. */
   readonly newWrite: readonly Answer[];
   /** For that write after another login, if one was needed. */
   readonly afterLogin: readonly Answer[];
   /** The last reply of a read that states an invariant. */
   readonly atRest: readonly Answer[];
+}
+
+/** One reading of an overwritten value, between two writes. */
+export interface Sighting<Answer = ReadAnswer> {
+  /** The id of the last acknowledged write. */
+  readonly last: string;
+  /** That id if the reply has it, or else its highest. Null if it has none. */
+  readonly shown: string | null;
+  readonly answer: Answer;
 }
 
 /** What `# @allow` lines accept in one read. */
@@ -104,16 +120,12 @@ export interface TotalAllowance {
 
 /** What else was seen of a read. Most of it is tested only if a write is not whole. */
 export interface ReadNotes {
-  /** The paths whose values changed with each of three readings in a row. */
+  /** The paths whose values change without a write of their own, as with each reading. */
   readonly restless?: readonly string[];
-  /** Those of them that also changed in their number of values. */
+  /** Those that have more or fewer values with each reading. */
   readonly growing?: readonly string[];
-  /** How old the writes of `proof.whole` were. */
-  readonly watchedMs?: number;
-  /** How old the first new write was at its first reading. */
-  readonly firstReadMs?: number;
-  /** The exchange for one whole write before the faults, or for an invariant that holds. */
-  readonly example?: QuotedExchange;
+  /** The paths that only the newest writes have, such as a row that names the last one. */
+  readonly passing?: readonly string[];
   /** The last exchange of an invariant that does not hold. */
   readonly exchange?: QuotedExchange;
   /** The wait ended after this long, although writes were still appearing. */
@@ -138,19 +150,31 @@ export interface ReadDescription<Answer = ReadAnswer> {
   /**
    * How it finds a write. `reply`: by a value of the acknowledgement. `step`: by the reply to an
    * earlier request of the write. `listing`: it returns all writes. `latest`: it returns the last one,
-   * and was asked before the next. `invariant` and `total`: it finds none.
+   * and was asked before the next. `rows`: it is a `COUNT`, and finds the rows that hold the id.
+   * `invariant` and `total`: it finds none.
    */
-  readonly by: "id" | "reply" | "step" | "listing" | "latest" | "invariant" | "total";
+  readonly by: "id" | "reply" | "step" | "listing" | "latest" | "rows" | "invariant" | "total";
   /** The paths of its `@total` lines, or `rows` for a `COUNT`. */
   readonly totals?: readonly string[] | "rows";
   /** The rule for the status, and then each other `@expect`. */
   readonly expects: readonly string[];
   readonly allows?: ReadAllowances;
+  /** The tables, columns and paths on its `@ignore` lines. */
+  readonly ignores?: readonly string[];
   readonly proof: ReadProof<Answer>;
   readonly controls: ReadControls<Answer>;
   /** The last one for each write that the read was asked for, by the write's id. */
   readonly answers: Readonly<Record<string, Answer>>;
+  /** For an overwritten value, in place of those. All such reads have the same number. */
+  readonly sightings?: readonly Sighting<Answer>[];
   readonly notes: ReadNotes;
+}
+
+/** A write that Faultline has sent besides the load, as in the proof. It is checked like the others. */
+export interface OwnWrite extends WriteProgress {
+  readonly id: string;
+  /** It had ended by this time. */
+  readonly at: number;
 }
 
 /** The reads of a request file after the faults. Each distinct value and answer is stored once. */
@@ -160,8 +184,9 @@ export interface RecordedReadBack {
   readonly reads: readonly ReadDescription<number>[];
   /** Present if a read has totals. */
   readonly totals?: RecordedTotals;
-  /** The ids of writes that the application refused without a fault. */
-  readonly refusals: readonly string[];
+  /** The requests of one write, such as `POST http://app:8080/entries`, each with its line. */
+  readonly write: readonly { readonly request: string; readonly at: string }[];
+  readonly ownWrites: readonly OwnWrite[];
   /** The ids of writes that were retried until the wait ended, and never acknowledged. */
   readonly retriedToEnd: readonly string[];
   /** When the last reading of all writes began. Null if that is not known. */
@@ -178,15 +203,15 @@ export interface RequestDetails {
   readonly readBack?: RecordedReadBack;
   /** Beside `readBack`: a login that the load had replaced was still refused at the end. */
   readonly hasEndedLogin?: true;
-  /** On a write of several requests: the last one has not reached the application. */
-  readonly isCut?: true;
+  /** On a write of several requests that was not acknowledged. */
+  readonly progress?: WriteProgress;
   /** On a retry: the status of the reply that did not acknowledge it. */
   readonly status?: number;
   /** On a write: it was refused like one whose login has expired. */
   readonly isLoggedOut?: true;
   /** On a write of the probe: it was sent this long after its invocation, since others were open. */
   readonly heldUs?: number;
-  /** On a write that overwrites a value: the reads before it took this long. */
+  /** On a write that waited for its turn: the reads before it took this long. */
   readonly readUs?: number;
   /** The slots that came meanwhile. They were not sent, and count as waiting for this write. */
   readonly skippedSlots?: number;

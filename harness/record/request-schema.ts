@@ -11,6 +11,7 @@ const text = v.exactOptional(v.string());
 const number = v.exactOptional(v.number());
 const texts = v.array(v.string());
 const indexes = v.array(count);
+const progress = { acknowledged: count, sent: count };
 const quotes = v.array(quotedExchangeSchema);
 
 const value = v.object({
@@ -39,9 +40,7 @@ const answer = v.object({
 const notes = v.object({
   restless: v.exactOptional(texts),
   growing: v.exactOptional(texts),
-  watchedMs: number,
-  firstReadMs: number,
-  example: v.exactOptional(quotedExchangeSchema),
+  passing: v.exactOptional(texts),
   exchange: v.exactOptional(quotedExchangeSchema),
   gaveUpMs: number,
   size: v.exactOptional(v.object({ rows: count, entries: count })),
@@ -70,22 +69,25 @@ const read = v.object({
   name: v.string(),
   at: v.string(),
   service: text,
-  by: v.picklist(["id", "reply", "step", "listing", "latest", "invariant", "total"]),
+  by: v.picklist(["id", "reply", "step", "listing", "latest", "rows", "invariant", "total"]),
   totals: v.exactOptional(v.union([texts, v.literal("rows")])),
   expects: texts,
   allows: v.exactOptional(allows),
-  proof: v.object({ whole: indexes, young: indexes, unwritten: indexes, cut: indexes }),
+  ignores: v.exactOptional(texts),
+  proof: v.object({ stages: v.array(indexes), before: v.record(v.string(), count) }),
   controls: v.object({
-    proven: indexes,
-    fresh: indexes,
+    proven: v.array(indexes),
+    fresh: v.array(indexes),
     young: indexes,
     unwritten: indexes,
-    cut: indexes,
     newWrite: indexes,
     afterLogin: indexes,
     atRest: indexes,
   }),
   answers: v.record(v.string(), count),
+  sightings: v.exactOptional(
+    v.array(v.object({ last: v.string(), shown: v.nullable(v.string()), answer: count })),
+  ),
   notes,
 });
 
@@ -103,7 +105,8 @@ const readBack: v.GenericSchema<RecordedReadBack> = v.object({
   answers: v.array(answer),
   reads: v.array(read),
   totals: v.exactOptional(recordedTotalsSchema),
-  refusals: texts,
+  write: v.array(v.object({ request: v.string(), at: v.string() })),
+  ownWrites: v.array(v.object({ id: v.string(), ...progress, at: count })),
   retriedToEnd: texts,
   readAt: v.nullable(count),
   exchanges: v.record(v.string(), v.object({ sent: quotes, reads: quotes })),
@@ -112,7 +115,7 @@ const readBack: v.GenericSchema<RecordedReadBack> = v.object({
 export const requestDetailsSchema: v.GenericSchema<RequestDetails> = v.object({
   readBack: v.exactOptional(v.pipe(readBack, v.check(hasEveryIndex))),
   hasEndedLogin: flag,
-  isCut: flag,
+  progress: v.exactOptional(v.object(progress)),
   status: v.exactOptional(count),
   isLoggedOut: flag,
   heldUs: v.exactOptional(count),

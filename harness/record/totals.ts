@@ -1,47 +1,72 @@
 /**
- * What a request file's totals add to a history. A total is a number that each write moves by the
- * same step, such as a balance or the rows of a table. harness/check/totals decides what they mean.
+ * What a request file's totals add to a history. A total is a figure of a whole store, such as the
+ * rows of a table or the sum of a column, or the number of a `@total`. Only its moves are kept.
+ * harness/check/totals decides what they mean.
  */
 import * as v from "valibot";
 
-/** Numbers of writes. A write counts once, however often it was sent. */
-export interface WriteCounts {
-  readonly acknowledged: number;
-  /** Not acknowledged, and may be stored in full. */
-  readonly open: number;
-  /** Writes of several requests whose last one has not reached the application. */
-  readonly cut: number;
-}
+const TALLY_KINDS = ["start", "proof", "repeat", "outage", "load", "late", "end"] as const;
+const MEASURES = [
+  "stated",
+  "rows",
+  "plain",
+  "sum",
+  "filled",
+  "weighted",
+  "digest",
+  "lowest",
+  "highest",
+] as const;
 
-const TALLY_KINDS = ["start", "sent", "writes", "repeat", "cut", "run", "idle", "fault"] as const;
-
-/** One reading of all totals, with the writes since the reading before it. */
-export interface Tally extends WriteCounts {
+/** One reading of all totals, with what Faultline has sent since the reading before it. */
+export interface Tally {
   /**
-   * What came before it. `start`: anything, so it only begins a period. `writes`: new writes, and no
-   * fault. `sent`: some of those, which had no time to settle; it ends no period.
-   * `repeat`: a write that was sent again. `cut`: the first requests of one write. `run`: the
-   * load and its faults. `idle`: nothing. `fault`: a fault without load.
+   * What came before it. `start`: anything, so it only begins a period; the last one begins the run.
+   * `proof`: requests of one kind, and no fault. `repeat`: a request that was sent again. `outage`: a
+   * part of the load. `load`: the rest of it. `late`: new writes after the faults. `end`: the rest of the run.
    */
   readonly after: (typeof TALLY_KINDS)[number];
+  /** The writes that have come further: an id, and its acknowledged and its sent requests. */
+  readonly writes: readonly (readonly [string, number, number])[];
+  /** The logins and reads: a kind, and how many of them succeeded and how many were sent. */
+  readonly requests: readonly (readonly [string, number, number])[];
 }
 
 export interface RecordedTotal {
   /** The name of its read. */
   readonly read: string;
-  /** A table, or a path in the reply. */
+  /** A table, or the path of a `@total`. */
   readonly name: string;
-  /** One for each tally. Null if the read gave no number. */
-  readonly values: readonly (number | null)[];
+  /** Such as `.state` or `["unit price"]`. */
+  readonly column?: string;
+  /**
+   * `stated`: a `@total`. `plain`: the rows without the id of a write. `weighted`: a sum that depends
+   * on the row of each number. `digest`: a sum of hashes, for how often each value occurs.
+   */
+  readonly measure: (typeof MEASURES)[number];
+  /** One for each tally: by how much it has moved since the one before. */
+  readonly moves: readonly number[];
 }
 
 export interface RecordedTotals {
-  /** In order. The counts of `run` leave out the writes that the history has. */
+  /** In order. */
   readonly tallies: readonly Tally[];
-  /** A table whose rows never changed is left out. */
+  /** Those that never moved are left out. */
   readonly totals: readonly RecordedTotal[];
-  /** How many of the acknowledged writes of `run` came before the load. */
-  readonly beforeLoad: number;
+  /** For each `COUNT`: how many tables it has, and those that have moved, when the run began. */
+  readonly stores: readonly {
+    readonly read: string;
+    readonly tableCount: number;
+    readonly tables: readonly {
+      readonly name: string;
+      readonly rows: number;
+      readonly columns: readonly string[];
+    }[];
+  }[];
+  /** How many requests a whole write has. */
+  readonly requestCount: number;
+  /** The whole writes just before the run, whose slow work may fall into it. */
+  readonly earlierWrites: number;
   /** In the proof, a write had moved its totals this long after its reply. */
   readonly lagMs: number;
   /** Why reads gave no numbers after the run. `hasReply`: the application has answered. */
@@ -53,18 +78,34 @@ export interface RecordedTotals {
 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const text = v.string();
+const counts = v.array(v.strictTuple([text, count, count]));
 
 export const recordedTotalsSchema: v.GenericSchema<RecordedTotals> = v.pipe(
   v.object({
     tallies: v.array(
-      v.object({ after: v.picklist(TALLY_KINDS), acknowledged: count, open: count, cut: count }),
+      v.object({ after: v.picklist(TALLY_KINDS), writes: counts, requests: counts }),
     ),
     totals: v.array(
-      v.object({ read: v.string(), name: v.string(), values: v.array(v.nullable(v.number())) }),
+      v.object({
+        read: text,
+        name: text,
+        column: v.exactOptional(text),
+        measure: v.picklist(MEASURES),
+        moves: v.array(v.number()),
+      }),
     ),
-    beforeLoad: count,
+    stores: v.array(
+      v.object({
+        read: text,
+        tableCount: count,
+        tables: v.array(v.object({ name: text, rows: count, columns: v.array(text) })),
+      }),
+    ),
+    requestCount: count,
+    earlierWrites: count,
     lagMs: v.number(),
-    errors: v.array(v.object({ read: v.string(), error: v.string(), hasReply: v.boolean() })),
+    errors: v.array(v.object({ read: text, error: text, hasReply: v.boolean() })),
   }),
-  v.check(({ tallies, totals }) => totals.every(({ values }) => values.length === tallies.length)),
+  v.check(({ tallies, totals }) => totals.every(({ moves }) => moves.length === tallies.length)),
 );

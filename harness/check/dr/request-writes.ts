@@ -2,7 +2,6 @@
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { runTotalsOf } from "../durability/run-totals.ts";
-import { lostIn } from "../durability/totals.ts";
 import { tableOf } from "../requests/writes.ts";
 import { type AnyOperation, isKeyValue, type Operation } from "../shared/operations.ts";
 import { ackedAt, type SortedWrites } from "./cut.ts";
@@ -37,13 +36,14 @@ export function requestWritesOf(
       const kept = new Set(history.filter(({ op }) => outcomes.get(op) === "kept"));
       const lost = new Set(history.filter(({ op }) => outcomes.get(op) === "lost"));
       if (kept.size + lost.size > 0) return { kept, lost, hasEvidence: true };
-      if (!totals?.checked.length) return { kept, lost, hasEvidence: false };
+      if (!totals?.tables.some(({ isTouched }) => isTouched))
+        return { kept, lost, hasEvidence: false };
       // Totals name no write, and a prefix lacks the last ones. `durability` fails if the totals
       // lack more writes than the lag explains.
       const lastFirst = history
         .filter((write) => outcomes.has(write.op) && ackedAt(write) >= confirmedUntil)
         .sort((left, right) => ackedAt(right) - ackedAt(left));
-      const missing = Math.max(0, lostIn(totals) - givenUp);
+      const missing = Math.max(0, totals.missing - givenUp);
       return { kept, lost: new Set(lastFirst.slice(0, missing)), hasEvidence: true };
     },
     completed(surviving) {
@@ -54,5 +54,6 @@ export function requestWritesOf(
 }
 
 function asOpen(operation: Operation): Operation {
-  return { ...operation, end: { kind: "info" }, abandonedAt: ackedAt(operation) };
+  // Any of its requests may have been given up.
+  return { ...operation, details: {}, end: { kind: "info" }, abandonedAt: ackedAt(operation) };
 }

@@ -6,13 +6,14 @@ import type { CheckResult } from "../../record/types.ts";
 import { keepsEachWrite } from "../requests/answers.ts";
 import type { Comparison, Fate } from "../requests/comparison.ts";
 import { errorOf, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
-import { describeOddities, describeParts } from "../requests/wording.ts";
+import { describeParts } from "../requests/wording.ts";
 import type { TracedWrite } from "../requests/writes.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "atomicity";
+const NAMED_MAX = 12;
 
 function isUsable({ read }: Comparison): boolean {
   return read.by !== "reply" && keepsEachWrite(read);
@@ -20,8 +21,7 @@ function isUsable({ read }: Comparison): boolean {
 
 export function canShowHalfDone(comparisons: readonly Comparison[]): boolean {
   const usable = comparisons.filter(isUsable);
-  const late = usable.filter(({ isEarly }) => !isEarly);
-  return late.length > 0 && (usable.length >= 2 || late.some(({ showsParts }) => showsParts));
+  return usable.length >= 2 || usable.some(({ showsParts }) => showsParts);
 }
 
 /** @param comparisons one for each read; not empty */
@@ -47,14 +47,15 @@ export function checkAtomicity(
     const why = `${grouped(unread.length)} of ${total} could not be read; e.g. ${example}`;
     return { name, verdict: "unknown", why };
   }
-  const names = quotedNames(comparisons.filter(isUsable).map(({ read }) => read.name));
+  const usable = comparisons.filter(isUsable).map(({ read }) => read.name);
+  const names = usable.length > NAMED_MAX ? counted(usable.length, "table") : quotedNames(usable);
   if (open.length === 0) return checkRetried(writes, names);
   // A read that follows another is not asked for a write that the other lacks.
   const isChained = ({ fate, readings }: TracedWrite): boolean =>
     fate === "absent" && readings.length > 0 && comparisons.filter(isUsable).length > 1;
   if (!open.some((write) => isCompared(write.readings) || isChained(write)))
     return notJudged(name, `${total}, none sent in full and read back`);
-  const why = `${total}, none half done in ${names}: ${describeFates(open)}${describeOddities(open)}`;
+  const why = `${total}, none half done in ${names}: ${describeFates(open)}`;
   return { name, verdict: "pass", why };
 }
 
@@ -63,17 +64,11 @@ function describeFates(open: readonly TracedWrite[]): string {
     open.filter(({ fate }) => fates.includes(fate));
   const absent = having("absent");
   const undone = absent.filter(({ readings }) => readings.some(({ answer }) => answer.isUndone));
-  const refused = absent.filter(({ isLikeRefusal }) => isLikeRefusal);
-  const some = ({ length }: readonly TracedWrite[], what: string): readonly string[] =>
-    length === 0 ? [] : [`${grouped(length)} ${what}`];
-  const ofThem = [
-    ...some(undone, "undone by the application"),
-    ...some(refused, "with a part that refusals also leave without a fault"),
-  ];
+  const cut = having("cut").length;
   return [
     `${grouped(having("whole", "doubled").length)} whole`,
-    `${grouped(absent.length)} absent${ofThem.length > 0 ? ` (${ofThem.join(", ")})` : ""}`,
-    ...some(having("cut"), "cut between two requests"),
+    `${grouped(absent.length)} absent${undone.length > 0 ? ` (${grouped(undone.length)} undone by the application)` : ""}`,
+    ...(cut > 0 ? [`${grouped(cut)} cut between two requests`] : []),
   ].join(", ");
 }
 
@@ -97,8 +92,6 @@ function adviceOn(comparisons: readonly Comparison[]): string {
   const reads = comparisons.map(({ read }) => read);
   const goal = "half-done writes need a reply with several parts, or two reads";
   const byReply = reads.filter(({ by }) => by === "reply");
-  if (comparisons.filter(isUsable).length >= 2)
-    return `${reads.at(-1)?.at}: add a read that needs the write's last request`;
   const add = 'add a "# @name read-…" for another table or store';
   if (!reads.some(keepsEachWrite)) return "no read follows a single write";
   if (byReply.length === 0) return `${goal}: after ${reads[0]?.at}, ${add}`;

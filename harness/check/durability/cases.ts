@@ -26,10 +26,12 @@ export function casesOf(table: WriteTable, events: readonly RunEvent[]): readonl
     const { ageMs } = exposureOf(attempts, hitAfter);
     const cases: Case[] = [];
     if (fate === "lost" || fate === "half-done") {
+      const isDue = isAcknowledged || fate === "lost";
       const isAllowed =
-        !promisedOf(readings, ageMs).some(isMiss) || (!isAcknowledged && isAllowedPart(readings));
+        !promisedOf(readings, ageMs).some(isMiss) ||
+        (!isDue && isAllowedPart(readings, write.progress));
       cases.push({
-        check: isAcknowledged ? "durability" : "atomicity",
+        check: isDue ? "durability" : "atomicity",
         write,
         hit,
         ageMs,

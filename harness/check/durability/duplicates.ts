@@ -30,14 +30,20 @@ export function checkDuplicates(
   faults: readonly FaultSpan[],
 ): CheckResult {
   const used = comparisons.filter(({ read }) => keepsEachWrite(read));
-  const hasListing = used.some(({ read }) => read.by === "listing");
+  const hasListing = used.some(({ read }) => read.by === "listing" || read.by === "rows");
   const judged = writes.filter(({ readings }) => readings.some(canCount));
   if (judged.length === 0)
-    return hasListing && !writes.some(({ readings }) => readings.some(isThere))
+    return used.some(({ read }) => read.by === "listing") &&
+      !writes.some(({ readings }) => readings.some(isThere))
       ? { name, verdict: "unknown", why: "no write was listed" }
       : notJudged(name, reasonOf(writes, used));
   const kind = judged.every(({ isRetried }) => isRetried) ? "retried write" : "write";
-  const total = counted(judged.length, hasListing ? "listed write" : kind);
+  const total = counted(
+    judged.length,
+    hasListing
+      ? `${used.some(({ read }) => read.by === "rows") ? "stored" : "listed"} write`
+      : kind,
+  );
   const repeated = judged.filter(({ readings }) => readings.some(isDoubled));
   if (repeated.length === 0) {
     const retried = judged.filter(({ isRetried }) => isRetried).length;
@@ -54,7 +60,8 @@ export function checkDuplicates(
     const extra = write.readings.filter(isDoubled);
     const where = used.length > 1 ? ` in ${quotedNames(namesIn(extra))}` : "";
     const when = write.isRetried ? ` (${describeFaultOf(write, faults)})` : "";
-    return `id ${write.id} ${Math.max(...extra.map(copiesIn))} times${where}${when}`;
+    const copies = Math.max(...extra.map(copiesIn));
+    return `id ${write.id} ${copies > 1 ? `${copies} times` : "with further rows"}${where}${when}`;
   });
   const why = `${grouped(repeated.length)} of ${total} stored more than once, e.g. ${examples.join(", ")}`;
   return { name, verdict: "fail", why };

@@ -3,20 +3,20 @@
  * hides a lost write, so only lists and keys written once are checked (read-back.ts).
  */
 
-import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { formatDuration } from "../../support/input/duration.ts";
 import { allowedLossMsOf, promisedOf } from "../requests/allowances.ts";
 import { isMiss, type Reading } from "../requests/readings.ts";
-import { describeOddities } from "../requests/wording.ts";
+import type { TableRead } from "../requests/tables.ts";
 import { faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
 import { commonestFirst, partitionPoint } from "../shared/stats.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
+import { listed } from "../totals/wording.ts";
 import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
 import { type AcknowledgedWrite, checkWrites, unansweredIn } from "./read-back.ts";
 import { runTotalsOf } from "./run-totals.ts";
-import { durabilityOfTotals, joined, lostIn } from "./totals.ts";
+import { durabilityOfTotals, joined } from "./totals.ts";
 
 export interface DurabilityFigures {
   readonly check: CheckResult;
@@ -58,7 +58,7 @@ export function durabilityOf(
   const alone: CheckResult = ofTotals.isSkipped
     ? { name: ofTotals.name, verdict: "unknown", why: ofTotals.why }
     : ofTotals;
-  const acknowledged = Math.max(ofReads.lost.acknowledged, lostIn(totals));
+  const acknowledged = Math.max(ofReads.lost.acknowledged, totals.missing);
   // Totals do not show which writes are lost.
   const oldestMs = acknowledged > ofReads.lost.acknowledged ? null : ofReads.lost.oldestMs;
   return {
@@ -98,7 +98,7 @@ function durabilityByReads(
     lost: broken,
     unanswered,
     oldestMs: oldestOf(broken, hitOf, events),
-    kept: reads && `${describeReads(reads)}${describeOddities(traced)}`,
+    kept: reads && describeReads(reads),
   });
   const limitMs = allowedLossMsOf(reads ?? []);
   const ages =
@@ -193,7 +193,8 @@ function summarize(found: {
   const [first] = found.lost;
   if (first?.outcome.kind === "lost") {
     const { op, key } = first.operation;
-    const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.outcome.found}${describeMisses(found.lost)}`;
+    const isOwn = first.table?.operation.op === op;
+    const example = `${isOwn ? `id ${key}` : `operation ${op} on key ${JSON.stringify(key)}`}, found ${first.outcome.found}${describeMisses(found.lost)}`;
     if (first.outcome.isStalled) {
       const missing = `${grouped(found.lost.length)} of ${counted(found.acknowledged, "acknowledged write")} missing, and so is one made after the faults`;
       const why = `new writes no longer appear: ${missing}; e.g. ${example}${failures}`;
@@ -230,9 +231,14 @@ function summarize(found: {
 }
 
 /** A pass covers only what the reads of a request file look at. */
-function describeReads(reads: readonly ReadDescription[]): string {
-  const which = reads.length === 1 ? "the one read" : "the reads";
-  return `from ${which} ${quotedNames(reads.map(({ name }) => name))}`;
+function describeReads(reads: readonly TableRead[]): string {
+  const names = reads.flatMap(({ by, name }) => (by === "rows" ? [] : name));
+  const tables = reads.flatMap(({ by, name }) => (by === "rows" ? name : []));
+  const which =
+    names.length === 1 && tables.length === 0
+      ? "the one read"
+      : `the read${names.length > 1 ? "s" : ""}`;
+  return `from ${listed([...tables, ...(names.length > 0 ? [`${which} ${quotedNames(names)}`] : [])])}`;
 }
 
 /** Names the reads that miss the first write, and any that miss others. */

@@ -7,6 +7,7 @@ import { describeMiss } from "../requests/wording.ts";
 import { type TracedWrite, tableOf, type WriteTable } from "../requests/writes.ts";
 import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
+import { endedAtOf } from "./loss-age.ts";
 
 export type WriteOutcome =
   | { readonly kind: "kept" }
@@ -50,10 +51,12 @@ export function checkWrites(operations: readonly Operation[]): readonly Acknowle
   const failures = table?.failures ?? failureTimesOf(operations);
   if (table !== undefined)
     return table.writes.flatMap((traced) => {
-      const operation = traced.attempts.find(({ end }) => end.kind === "ok");
-      if (operation?.end.kind !== "ok") return [];
+      const { attempts, fate } = traced;
+      // A write that has lost one of its first requests has no attempt that succeeded.
+      const operation = attempts.find(({ end }) => end.kind === "ok") ?? attempts[0];
+      if (operation === undefined || !(traced.isAcknowledged || fate === "lost")) return [];
       const outcome = outcomeOfReadings(traced.readings, table.operation.invokedAt);
-      return { operation, ackedAt: operation.end.at, outcome, failures, traced, table };
+      return { operation, ackedAt: endedAtOf(operation), outcome, failures, traced, table };
     });
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);

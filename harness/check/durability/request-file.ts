@@ -14,14 +14,7 @@ import { faultSpansOf } from "./interrupted.ts";
 import { checkReads } from "./reads.ts";
 import { checkRetries, takesWrites } from "./retries.ts";
 import { runTotalsOf } from "./run-totals.ts";
-import {
-  atomicityOfTotals,
-  duplicatesOfTotals,
-  exactOf,
-  halfDoneBy,
-  joined,
-  readsOfTotals,
-} from "./totals.ts";
+import { checkOfTotals, halfDoneBy, joined, readsOfTotals } from "./totals.ts";
 
 /** Empty unless the reads show some, or show that there are none. */
 export function halfDoneIn(
@@ -35,7 +28,9 @@ export function halfDoneIn(
   const ofReads = open.filter(({ fate }) => fate === "half-done").length;
   const halfDoneWrites = Math.max(ofReads, totals ? halfDoneBy(totals) : 0);
   const isUnread = open.some(({ readings }) => readings.some(isUnanswered));
-  const isCompared = canShowHalfDone(comparisons) || (totals && exactOf(totals).length > 1);
+  const isCompared =
+    canShowHalfDone(comparisons) ||
+    (totals && checkOfTotals("atomicity", totals).isSkipped !== true);
   return halfDoneWrites > 0 || (!isUnread && isCompared) ? { halfDoneWrites } : {};
 }
 
@@ -45,8 +40,7 @@ export function checkRequestFile(
 ): readonly CheckResult[] {
   const table = tableOf(operations);
   if (table === undefined) return [notJudged("duplicates", "no write was read back")];
-  const { writes, comparisons } = table;
-  const reads = comparisons.map(({ read }) => read);
+  const { writes, comparisons, reads } = table;
   const faults = faultSpansOf(events);
   const cases = reads.some(({ allows }) => allows) ? casesOf(table, events) : [];
   /** Runs a check on the writes that no `@allow` accepts, and counts the others in its result. */
@@ -65,7 +59,11 @@ export function checkRequestFile(
     const why = result.isSkipped ? accepted : `${accepted}; the other ${result.why}`;
     return { name, verdict: "pass", code: "allowed", why };
   };
-  const [failedRead] = checkReads(reads, writes, events);
+  const [failedRead] = checkReads(
+    comparisons.map(({ read }) => read).filter(({ by }) => by !== "rows"),
+    writes,
+    events,
+  );
   const atomicity = ofPromised("atomicity", "half-done write", (some) =>
     checkAtomicity(some, comparisons, faults),
   );
@@ -74,14 +72,14 @@ export function checkRequestFile(
   );
   const totals = runTotalsOf(table, events);
   const join = (ofReads: CheckResult, ofTotals: CheckResult): CheckResult =>
-    reads.some(keepsEachWrite) ? joined(ofReads, ofTotals) : ofTotals;
+    comparisons.some(({ read }) => keepsEachWrite(read)) ? joined(ofReads, ofTotals) : ofTotals;
   const unread = totals === undefined ? [] : readsOfTotals(totals, takesWrites(table));
   return [
     ...(failedRead?.verdict === "fail" || unread.length === 0 ? [failedRead ?? []].flat() : unread),
-    totals ? join(atomicity, atomicityOfTotals(totals)) : atomicity,
+    totals ? join(atomicity, checkOfTotals("atomicity", totals)) : atomicity,
     ...checkConsistency(reads),
     totals
-      ? join(duplicates, duplicatesOfTotals(totals, describeWatch(table.readAt, faults)))
+      ? join(duplicates, checkOfTotals("duplicates", totals, describeWatch(table.readAt, faults)))
       : duplicates,
     ...checkRetries(table, faults),
   ];

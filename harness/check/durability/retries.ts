@@ -10,8 +10,8 @@ import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 const name = "retries";
 
 /** Whether a new write was acknowledged after the wait. */
-export function takesWrites({ comparisons }: WriteTable): boolean {
-  return comparisons.some(({ read }) => read.controls.newWrite.length > 0);
+export function takesWrites({ reads }: WriteTable): boolean {
+  return reads.some((read) => read.controls.newWrite.length > 0);
 }
 
 /** The writes whose last retry, after the wait, still failed while a new write succeeded. */
@@ -54,11 +54,6 @@ export function checkRetries(
   const fates = counts.flatMap(([count, what]) => (count === 0 ? [] : `${grouped(count)} ${what}`));
   const stored = whole === 0 && unread.length === 0 ? "none is stored whole" : fates.join(", ");
   const why = `${counted(refused.length, "write")} can never be acknowledged, although new writes succeed: ${stored}; e.g. id ${example.id}, ${describeFaultOf(example, faults)}, last got ${lastErrorOf(example)}`;
-  const others = table.writes.filter((it) => isUndecided(it) && !refused.includes(it));
-  if (unread.length > 0 && table.absentByTotals > others.length) {
-    const absent = grouped(table.absentByTotals - others.length);
-    return [{ name, verdict: "fail", why: `${why}; by the totals, at least ${absent} not stored` }];
-  }
   if (stuck.length > 0) return [{ name, verdict: "fail", why }];
   if (unread.length > 0) return [{ name, verdict: "unknown", why }];
   const status = example.attempts.at(-1)?.details?.status;

@@ -2,9 +2,8 @@
  * Applies the `# @allow` lines of a request file, which state what the application does not
  * promise. A write's age runs from its acknowledgement to the fault that hit it.
  */
-import type { ReadDescription } from "../../record/request-details.ts";
-import { isServed } from "./answers.ts";
-import { fateOf, type Reading } from "./readings.ts";
+import type { ReadDescription, WriteProgress } from "../../record/request-details.ts";
+import { fateOf, isThere, type Reading } from "./readings.ts";
 
 /** Linux writes a dirty page back after 30 s, on a timer of 5 s, and ext4 commits every 5 s. */
 export const WRITE_BACK_MS = 40_000;
@@ -13,21 +12,13 @@ export const LOSS_MAX_MS = 600_000;
 const STEP_MS = 5_000;
 
 /** @param ageMs undefined if no fault came after the write */
-function covers(limitMs: number | undefined, ageMs: number | undefined): boolean {
-  return limitMs !== undefined && ageMs !== undefined && ageMs <= limitMs;
+export function covers(limitMs: number | undefined, ageMs: number | undefined): boolean {
+  return limitMs !== undefined && (ageMs ?? Number.POSITIVE_INFINITY) <= limitMs;
 }
 
-/**
- * False if a reply that counts as absent still has what the earlier requests of the write stored.
- * For a removal, that is the state before the write.
- */
-export function isWhollyAbsent({ read, comparison, fate, answer }: Reading): boolean {
-  if (fate !== "absent") return false;
-  const { proof, controls } = read;
-  if (answer.isReused || answer.isUndone || comparison.showsRemoval || !isServed(answer))
-    return true;
-  if (read.by === "listing") return answer.values.length === 0;
-  return comparison.resemblesAny(answer, [...proof.unwritten, ...controls.unwritten]);
+/** False if the read still has what the earlier requests of the write stored, unless it removes that. */
+export function isWhollyAbsent({ comparison, fate, stages }: Reading): boolean {
+  return stages.includes(0) || (fate === "absent" && comparison.showsRemoval);
 }
 
 /** The readings to which the promise still applies, for a write of this age. */
@@ -36,19 +27,28 @@ export function promisedOf(
   ageMs: number | undefined,
 ): readonly Reading[] {
   const promised = readings.filter(({ read }) => !covers(read.allows?.lossMs, ageMs));
-  // The address of a write that is gone may have gone to another. It looks deleted too.
+  // The address of a write that is gone may have gone to another.
   const isGone = (reading: Reading): boolean =>
     covers(reading.read.allows?.wholeLossMs, ageMs) &&
-    (isWhollyAbsent(reading) ||
-      reading.answer.isReused === true ||
-      (reading.comparison.showsRemoval && reading.fate === "whole"));
+    (isWhollyAbsent(reading) || reading.answer.isReused === true);
   return promised.some(({ fate }) => fate === "absent") && promised.every(isGone) ? [] : promised;
 }
 
-/** Whether a write without an acknowledgement is half done only in reads with `@allow partial`. */
-export function isAllowedPart(readings: readonly Reading[]): boolean {
-  const promised = readings.filter(({ read }) => read.allows?.partial !== true);
-  return promised.length < readings.length && fateOf(promised, false) !== "half-done";
+/**
+ * The readings that must agree about a write without an acknowledgement. A table that may have further
+ * rows, as a log of attempts does, may also have those of a write that is absent.
+ */
+export function impartialOf(readings: readonly Reading[]): readonly Reading[] {
+  const isLog = (it: Reading): boolean =>
+    it.read.by === "rows" && it.read.allows?.duplicates === true && isThere(it);
+  return readings.filter((reading) => reading.read.allows?.partial !== true && !isLog(reading));
+}
+
+/** Whether such a write is half done only in the other readings. */
+export function isAllowedPart(readings: readonly Reading[], progress: WriteProgress): boolean {
+  const promised = impartialOf(readings);
+  const fate = fateOf(promised, progress, readings[0]?.comparison.whole.sent ?? 1);
+  return promised.length < readings.length && fate !== "half-done" && fate !== "lost";
 }
 
 /** Older writes are held to the promise in every read. Undefined if the file allows no loss. */
@@ -58,7 +58,8 @@ export function allowedLossMsOf(
   const limits = reads.flatMap(({ allows }) =>
     [allows, ...(allows?.totals ?? [])]
       .flatMap((it) => it?.lossMs ?? [])
-      .concat(allows?.wholeLossMs ?? []),
+      .concat(allows?.wholeLossMs ?? [])
+      .filter(Number.isFinite),
   );
   return limits.length === 0 ? undefined : Math.max(...limits);
 }

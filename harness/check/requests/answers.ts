@@ -52,9 +52,14 @@ export function unmetBy({ holds }: ReadAnswer, { expects }: ReadDescription): st
   return expects.filter((text, index) => holds[index] === false && text !== USUAL_STATUS);
 }
 
+/** The proof's answers for whole writes. */
+export function wholeOf({ proof }: ReadDescription): readonly ReadAnswer[] {
+  return proof.stages.at(-1) ?? [];
+}
+
 /** How often a successful reply has an id only because it repeats the request. */
-export function echoOf({ proof }: ReadDescription): number {
-  return Math.max(0, ...proof.unwritten.filter(meets).map(mentionsIn));
+function echoOf({ proof }: ReadDescription): number {
+  return Math.max(0, ...(proof.stages[0] ?? []).filter(meets).map(mentionsIn));
 }
 
 /** Whether it has rows in a list that is empty in each of these replies, as in a mailbox. */
@@ -73,8 +78,10 @@ export function showsWrite(answer: ReadAnswer, read: ReadDescription): boolean {
   if (!meets(answer) || answer.isUndone) return false;
   if (isServed(answer) && mentionsIn(answer) > echoOf(read)) return true;
   const isEmpty = answer.values.every(({ value }) => value === null);
-  if (read.by === "listing" || read.by === "latest" || (isEmpty && !hasOwnRule(read))) return false;
-  const { unwritten, cut } = read.proof;
+  if (["listing", "latest", "rows"].includes(read.by) || (isEmpty && !hasOwnRule(read)))
+    return false;
+  const [unwritten = [], ...later] = read.proof.stages;
+  const cut = later.at(-2) ?? [];
   if (!cut.every(meets)) return true;
   if (unwritten.length === 0) return hasOwnRule(read) && isServed(answer);
   return !unwritten.some(meets) || (isServed(answer) && fillsListOf(answer, unwritten));

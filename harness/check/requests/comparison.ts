@@ -1,25 +1,14 @@
 /**
- * The one rule for every read of a request file: a reply is compared with those for writes that no
- * fault has hit. The client uses the same rule to know when to stop waiting.
- *
- * There are three groups of such replies: those of the proof's writes before the first fault, those
- * of the same writes at the end, and those of new writes. A fault can change the second group,
- * stall the third, and come before the first has settled. So what is equal in any two of the groups
- * is what "whole" means.
+ * The rule for the rows and replies of single writes. A write with k acknowledged requests looks like
+ * the proof's writes after k requests, or after one more if that one was sent. The client uses the
+ * same rule to know when to stop waiting.
  */
-import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import { CHANCE_MIN, countsOf } from "../shared/stats.ts";
-import {
-  echoOf,
-  isNotFound,
-  isServed,
-  keepsEachWrite,
-  meets,
-  mentionsIn,
-  showsWrite,
-} from "./answers.ts";
-import { type Difference, differencesOf, isDamage, keyOf } from "./differences.ts";
-import { COUNT, FILLED, isWithin, timesIn, Yardstick } from "./yardstick.ts";
+import type { ReadAnswer, WriteProgress } from "../../record/request-details.ts";
+import { isNotFound, isServed, keepsEachWrite, meets, mentionsIn, ROWS } from "./answers.ts";
+import { type Difference, differencesOf, type Terms } from "./differences.ts";
+import { lateYardstickOf } from "./slow-work.ts";
+import { nameOfPath, type TableRead } from "./tables.ts";
+import { COUNT, FILLED, isWithin, type Trait, timesIn, Yardstick } from "./yardstick.ts";
 
 /** What became of a write, or what one read shows of it. */
 export type Fate =
@@ -32,9 +21,9 @@ export type Fate =
   /** One read shows it and another does not, or one shows neither all of it nor nothing. */
   | "half-done"
   | "doubled"
-  /** Acknowledged, and no read shows it. */
+  /** It, or one of its requests, was acknowledged, and no read shows that. */
   | "lost"
-  /** A write of several requests, whose last one may not have arrived. */
+  /** A write of several requests, of which only the first ones have taken effect. */
   | "cut"
   /** Not acknowledged, and checked without its id: by totals, or by the value that it overwrites. */
   | "covered"
@@ -42,226 +31,223 @@ export type Fate =
   | "unread";
 
 export interface Finding {
+  /** `whole`: all that was sent is there. `absent`: the last of those requests is not. */
   readonly fate: Extract<Fate, "whole" | "absent" | "half-done" | "doubled" | "unread">;
-  /** The damage. Empty if the reply only breaks an `@expect`. */
+  /** The stages at which a write looks like this. */
+  readonly stages: readonly number[];
+  /** Empty if it looks like some stage, or only breaks an `@expect`. */
   readonly damage: readonly Difference[];
+  /** For `whole`: the write would look the same at an earlier stage. */
+  readonly isSilent?: boolean;
 }
 
 export class Comparison {
-  readonly read: ReadDescription;
-  /** Of all three groups. */
+  readonly read: TableRead;
+  /** That of whole writes. */
   readonly usual: Yardstick;
-  readonly #echo: number;
-  /** Of the proof's writes, before and after the faults. */
-  readonly #old: Yardstick;
-  readonly #withFresh: readonly Yardstick[];
-  /** The keys of differences that new writes show without a fault. */
-  readonly #variants: ReadonlySet<string>;
-  readonly #damageOfAll: (answer: ReadAnswer) => readonly Difference[];
-  readonly #absent: readonly ReadAnswer[];
-  readonly #oddities = new WeakMap<ReadAnswer, readonly Difference[]>();
-  readonly #findings = new WeakMap<ReadAnswer, Finding>();
+  readonly terms: Terms;
+  /** Slow work has changed a yardstick since the proof. */
+  readonly isLate: boolean;
+  /** The progress of an acknowledged write. */
+  readonly whole: WriteProgress;
+  /** By stage. */
+  readonly #yardsticks: readonly Yardstick[];
+  /** For each stage: whether a write leaves nothing for this read to find. */
+  readonly #isBlank: readonly boolean[];
+  readonly #findings = new WeakMap<ReadAnswer, Map<string, Finding>>();
 
-  constructor(read: ReadDescription) {
+  constructor(read: TableRead) {
     const { proof, controls } = read;
+    const last = proof.stages.length - 1;
     this.read = read;
-    this.#echo = echoOf(read);
-    const before = this.#shown(proof.whole);
-    const proven = this.#shown(controls.proven);
-    const fresh = this.#shown(controls.fresh);
-    const young = [...proof.young, ...before, ...controls.young];
-    const isOldKnown = proven.length > 0 || fresh.length === 0;
-    const old = this.yardstickOf(isOldKnown ? [...before, ...proven] : [], proof.young);
-    this.#old = old;
-    this.#withFresh =
-      fresh.length === 0
-        ? []
-        : [
-            this.yardstickOf([...proven, ...fresh], young),
-            this.yardstickOf([...before, ...fresh], proof.young),
-          ];
-    this.usual = this.yardstickOf([...before, ...proven, ...fresh], []);
-    const keys = fresh.flatMap((answer) => this.damageBy(old, answer).map(keyOf));
-    const variants = [...countsOf(keys)].filter(
-      ([, times]) => (1 - times / fresh.length) ** proven.length >= CHANCE_MIN,
+    this.whole = { acknowledged: last, sent: last };
+    const proven = proof.stages.map((answers) => new Yardstick(answers));
+    const termsOfProof = termsOf(read, proven);
+    const isAnswered = (answer: ReadAnswer): boolean => answer.status !== null;
+    this.#yardsticks = proven.map((old, stage) => {
+      const [before, fresh] = [controls.proven[stage] ?? [], controls.fresh[stage] ?? []];
+      const isTrusted = before.every(isServed) && (stage < last || before.every(meets));
+      return (
+        (isTrusted && lateYardstickOf(old, before, fresh.filter(isAnswered), termsOfProof)) || old
+      );
+    });
+    this.isLate = this.#yardsticks.some((yardstick, stage) => yardstick !== proven[stage]);
+    this.terms = termsOf(read, [...proven, ...this.#yardsticks]);
+    this.usual = this.#yardsticks.at(-1) ?? new Yardstick([]);
+    this.#isBlank = this.#yardsticks.map(
+      ({ references }, stage) =>
+        stage === 0 || (references.length > 0 && references.every((it) => this.isAbsent(it))),
     );
-    this.#variants = new Set(variants.map(([key]) => key));
-    this.#damageOfAll = this.#findDamageOfAll(before, [...proven, ...fresh], fresh.length > 0);
-    // A failure after the faults may be their doing, even for an id that was never written.
-    const later = [...controls.unwritten, ...controls.cut].filter(isServed);
-    const absent = [...proof.unwritten, ...proof.cut, ...later];
-    this.#absent = absent.filter((it) => it.status !== null && !this.#isComplete(it));
-  }
-
-  /** Whether it shows a write of several requests as whole before the last one is sent. */
-  get isEarly(): boolean {
-    return [...this.read.proof.cut, ...this.read.controls.cut].some((it) => this.#isComplete(it));
   }
 
   /** Whether a whole write leaves nothing for the read to find, as a deletion does. */
   get showsRemoval(): boolean {
-    const { whole, unwritten } = this.read.proof;
-    return whole.some(isNotFound) || unwritten.some((it) => this.#isComplete(it));
+    return this.#isBlank.at(-1) === true;
   }
 
-  yardstickOf(references: readonly ReadAnswer[], earlier: readonly ReadAnswer[]): Yardstick {
-    return new Yardstick(references, earlier, this.read.notes);
+  /** Whether it tells a write before this request from one after it. */
+  tellsApart(request: number): boolean {
+    const [before = [], after = []] = this.#yardsticks
+      .slice(request - 1)
+      .map((it) => it.references);
+    const isLike = (stage: number) => (answer: ReadAnswer) =>
+      this.findingOf(answer).stages.includes(stage);
+    const canAsk =
+      request > 1 ? before.length > 0 : ["id", "listing", "rows"].includes(this.read.by);
+    const isOpenlyAsked = canAsk && after.length > 0 && keepsEachWrite(this.read);
+    return isOpenlyAsked && !before.some(isLike(request)) && !after.some(isLike(request - 1));
   }
 
-  damageBy(yardstick: Yardstick, answer: ReadAnswer): readonly Difference[] {
-    return differencesOf(answer, yardstick, this.#echo).filter(isDamage);
-  }
-
-  /** The differences that are no damage, such as `attempts: 2`. */
-  oddities(answer: ReadAnswer): readonly Difference[] {
-    const known = this.#oddities.get(answer);
-    const found =
-      known ?? differencesOf(answer, this.usual, this.#echo).filter((it) => !isDamage(it));
-    this.#oddities.set(answer, found);
-    return found;
-  }
-
-  findingOf(answer: ReadAnswer): Finding {
-    const finding = this.#findings.get(answer) ?? this.#compare(answer);
-    this.#findings.set(answer, finding);
-    return finding;
-  }
-
-  /** Whether a reply is like one of these, which are for writes that are not there. */
-  resemblesAny(answer: ReadAnswer, references: readonly ReadAnswer[]): boolean {
-    const results = ({ status, holds, found }: ReadAnswer): string =>
-      JSON.stringify([status, holds, found?.filter(({ isBroken }) => isBroken) ?? []]);
-    const alike = references.filter((it) => results(it) === results(answer));
-    if (!isServed(answer)) {
-      // An application may have one status for "no such id" and for its own failures.
-      const words = this.yardstickOf(alike.map(withoutNumbers), []);
-      const isOther = ({ path }: { path: string }): boolean => words.paths.includes(path);
-      return alike.length > 0 && !words.unusualIn(withoutNumbers(answer)).some(isOther);
-    }
-    const hasMoreThan = (other: ReadAnswer): boolean =>
-      this.usual.paths.some((path) => timesIn(answer, path, FILLED) > timesIn(other, path, FILLED));
-    return alike.some(
-      (it) => mentionsIn(it) === mentionsIn(answer) && !(meets(answer) && hasMoreThan(it)),
+  /** Whether some rows or cells vary in number, so that each write has a floor of its own. */
+  get needsFloors(): boolean {
+    const { usual, terms } = this;
+    const varies = (path: string): boolean =>
+      !usual.isExact(path, COUNT) || !usual.isExact(path, FILLED);
+    return usual.paths.some(
+      (path) => varies(path) && !terms.ignores(path) && !terms.passesOn(path),
     );
-  }
-
-  #shown(answers: readonly ReadAnswer[]): readonly ReadAnswer[] {
-    return answers.filter((answer) => showsWrite(answer, this.read));
-  }
-
-  /**
-   * A fault may take the same part from old and new writes alike. That is no development with age
-   * if a new write never had the part, although it was read at a younger age than the proof's.
-   */
-  #findDamageOfAll(
-    before: readonly ReadAnswer[],
-    after: readonly ReadAnswer[],
-    hasFresh: boolean,
-  ): (answer: ReadAnswer) => readonly Difference[] {
-    const { watchedMs = 0, firstReadMs = watchedMs } = this.read.notes;
-    if (!hasFresh || firstReadMs >= watchedMs) return () => [];
-    const yardstick = this.yardstickOf(before, []);
-    const isOfWrite = ({ path }: Difference): boolean =>
-      before[0]?.values.some((it) => (it.ids || it.sent) && isWithin(it.path, path)) ?? false;
-    const all = [...new Set([...after, ...this.#shown(this.read.controls.young)])];
-    const damageOf = (answer: ReadAnswer): readonly Difference[] =>
-      this.damageBy(yardstick, answer);
-    const keys = all
-      .slice(0, 1)
-      .flatMap(damageOf)
-      .filter(isOfWrite)
-      .map(keyOf)
-      .filter((key) => all.every((answer) => damageOf(answer).some((it) => keyOf(it) === key)));
-    return (answer) =>
-      keys.length === 0 ? [] : damageOf(answer).filter((it) => keys.includes(keyOf(it)));
-  }
-
-  #damageOf(answer: ReadAnswer): readonly Difference[] {
-    const all = [
-      ...this.#withFresh.flatMap((yardstick) => this.damageBy(yardstick, answer)),
-      ...this.damageBy(this.#old, answer).filter((it) => !this.#variants.has(keyOf(it))),
-      ...this.#damageOfAll(answer),
-    ];
-    return all.filter(
-      (difference, index, list) =>
-        list.findIndex((it) => keyOf(it) === keyOf(difference)) === index,
-    );
-  }
-
-  #isComplete(answer: ReadAnswer): boolean {
-    if (!showsWrite(answer, this.read)) return false;
-    return this.#damageOf(answer).every(({ kind }) => kind === "copied");
-  }
-
-  #compare(answer: ReadAnswer): Finding {
-    const { by, proof } = this.read;
-    if (answer.status === null) return { fate: "unread", damage: [] };
-    if (this.#isComplete(answer)) {
-      // Beside an overwritten value, further rows are its history.
-      const damage = by === "latest" ? [] : this.#damageOf(answer);
-      return { fate: damage.length === 0 ? "whole" : "doubled", damage };
-    }
-    const isGone = isNotFound(answer) && !meets(answer);
-    const isUnlisted = by === "listing" && meets(answer) && answer.values.length === 0;
-    const isReplaced = by === "latest" && isServed(answer) && mentionsIn(answer) === 0;
-    if (answer.isUndone || isGone || isUnlisted || isReplaced)
-      return { fate: "absent", damage: [] };
-    if (by === "listing" && !meets(answer)) return { fate: "unread", damage: [] };
-    if (this.resemblesAny(answer, this.#absent)) return { fate: "absent", damage: [] };
-    if (!isServed(answer) && !meets(answer)) return { fate: "unread", damage: [] };
-    // The address of what was deleted has gone to another write.
-    const isOfAnother = mentionsIn(answer) === 0 && proof.cut.some((it) => mentionsIn(it) > 0);
-    if (proof.whole.some(isNotFound) && isOfAnother) return { fate: "whole", damage: [] };
-    return { fate: "half-done", damage: meets(answer) ? this.#damageOf(answer) : [] };
-  }
-
-  /** Whether a write was seen to be acknowledged before it was whole. */
-  get hasStages(): boolean {
-    const { proof, controls } = this.read;
-    const young = [...proof.young, ...proof.whole, ...controls.young];
-    return young.some((answer) => this.findingOf(answer).fate !== "whole");
   }
 
   /** Whether the read alone can tell a part of a write from the whole. */
   get showsParts(): boolean {
     const { usual, read } = this;
-    const partsAt = (path: string): number =>
-      usual.commonAt(path).some(({ kind }) => ["ids", "kept", "sent"].includes(kind))
-        ? usual.rangeOf(path, COUNT).least
-        : 0;
-    const parts = usual.paths.reduce((sum, path) => sum + partsAt(path), 0);
-    return (read.by !== "listing" && read.expects.length > 1) || parts - this.#echo > 1;
+    const isPart = (path: string): boolean =>
+      !this.terms.ignores(path) &&
+      usual.commonAt(path).some(({ kind }) => kind === "ids" || kind === "sent");
+    const parts = usual.paths.reduce(
+      (sum, path) => sum + (isPart(path) ? usual.rangeOf(path, COUNT).least : 0),
+      0,
+    );
+    const echo = Math.max(0, ...(read.proof.stages[0] ?? []).filter(meets).map(mentionsIn));
+    return (
+      read.by === "rows" || (read.by !== "listing" && read.expects.length > 1) || parts - echo > 1
+    );
   }
 
   /** Whether the write's own rows change with every reading, so that they cannot be counted. */
   get isUnsteady(): boolean {
-    const [first] = this.usual.references;
-    const rows = first?.values.filter(({ ids }) => ids !== undefined) ?? [];
-    return rows.length > 0 && rows.every(({ path }) => this.usual.ignores(path));
+    const rows = this.usual.references[0]?.values.filter(({ ids }) => ids !== undefined) ?? [];
+    return rows.length > 0 && rows.every(({ path }) => this.terms.ignores(path));
   }
 
   /** Whether a second copy of a write would show: as a row, a line or an element of its own. */
   get showsCopies(): boolean {
-    const { by } = this.read;
+    const { usual, read } = this;
     const isRow = (path: string): boolean => /\[\*\]$|^\/|\/line$/.test(path);
-    if (!keepsEachWrite(this.read) || this.showsRemoval || this.isUnsteady) return false;
-    return by === "listing" || this.usual.paths.some(isRow) || this.#hasOwnPaths;
+    const isOwn = (path: string): boolean => usual.rangeOf(path, COUNT).least === 0;
+    if (!keepsEachWrite(read) || this.showsRemoval || this.isUnsteady) return false;
+    return read.by === "listing" || usual.paths.some((path) => isRow(path) || isOwn(path));
   }
 
-  /** Whether each write has its id at a path of its own, as in an object with random keys. */
-  get #hasOwnPaths(): boolean {
-    const { usual } = this;
-    return usual.references.some(({ values }) =>
-      values.some(({ path, ids }) => ids && usual.rangeOf(path, COUNT).least === 0),
+  /** @param before the write's own answer before the first fault */
+  findingOf(answer: ReadAnswer, progress = this.whole, before?: ReadAnswer): Finding {
+    if (before !== undefined && before !== answer) return this.#compare(answer, progress, before);
+    const known = this.#findings.get(answer) ?? new Map<string, Finding>();
+    const key = `${progress.acknowledged} ${progress.sent}`;
+    const finding = known.get(key) ?? this.#compare(answer, progress);
+    this.#findings.set(answer, known.set(key, finding));
+    return finding;
+  }
+
+  /** Whether it is like the answer for a write that was never made. */
+  isAbsent(answer: ReadAnswer): boolean {
+    const { by } = this.read;
+    if (by === "listing" || by === "rows")
+      return (isNotFound(answer) || isServed(answer)) && answer.values.length === 0;
+    if (isNotFound(answer)) return true;
+    if (by === "latest") return isServed(answer) && mentionsIn(answer) === 0;
+    const results = ({ status, holds }: ReadAnswer): string => `${status} ${holds.join()}`;
+    const [unwritten = this.usual, ...stages] = this.#yardsticks;
+    const alike = unwritten.references.filter((it) => results(it) === results(answer));
+    if (!alike.some((it) => mentionsIn(it) === mentionsIn(answer))) return false;
+    // An application may have one status for "no such id" and for its own failures, but other words.
+    const isTelling = (path: string): boolean =>
+      isServed(answer)
+        ? stages.some((it) => it.rangeOf(path, COUNT).most > 0)
+        : unwritten.rangeOf(path, COUNT).least > 0;
+    return !differencesOf(answer, unwritten, this.terms).some(({ path }) => isTelling(path));
+  }
+
+  /** Undefined if the answer is not at this stage, and there is no more to say. */
+  #damageAt(
+    stage: number,
+    answer: ReadAnswer,
+    before?: ReadAnswer,
+  ): readonly Difference[] | undefined {
+    const yardstick = this.#yardsticks[stage];
+    const floorOf = (path: string, trait: Trait): number =>
+      before === undefined || this.terms.passesOn(path) || yardstick?.isExact(path, trait)
+        ? 0
+        : timesIn(before, path, trait);
+    if (this.#isBlank[stage]) {
+      // The address of what was deleted may have gone to another write.
+      const hadId = stage > 0 && this.#yardsticks[stage - 1]?.references.some(mentionsIn);
+      const isOfAnother = hadId && isServed(answer) && mentionsIn(answer) === 0;
+      return this.isAbsent(answer) || isOfAnother ? [] : undefined;
+    }
+    if (!yardstick?.references.length) return undefined;
+    const damage = differencesOf(answer, yardstick, this.terms, floorOf).filter(
+      // Beside an overwritten value, further rows are its history.
+      ({ kind }) => kind !== "copied" || this.read.by !== "latest",
     );
+    const breaksRule = stage === this.whole.sent && !meets(answer);
+    return breaksRule && damage.every(({ kind }) => kind === "copied") ? undefined : damage;
+  }
+
+  #compare(answer: ReadAnswer, progress: WriteProgress, before?: ReadAnswer): Finding {
+    const { acknowledged, sent } = progress;
+    if (answer.status === null) return { fate: "unread", stages: [], damage: [] };
+    if (answer.isUndone)
+      return { fate: "absent", stages: [acknowledged < sent ? acknowledged : 0], damage: [] };
+    const damages = this.#yardsticks.map((_, stage) => this.#damageAt(stage, answer, before));
+    const stages = damages.flatMap((damage, stage) => (damage?.length === 0 ? stage : []));
+    if (stages.includes(sent)) {
+      const isSilent = stages.some((it) => (acknowledged < sent ? it === acknowledged : it < sent));
+      return { fate: "whole", stages, damage: [], isSilent };
+    }
+    if (stages.some((stage) => stage < sent) || this.isAbsent(answer))
+      return { fate: "absent", stages, damage: [] };
+    if (!meets(answer) && (this.read.by === "listing" || !isServed(answer)))
+      return { fate: "unread", stages, damage: [] };
+    const isCopied = (stage: number): boolean =>
+      damages[stage]?.every(({ kind }) => kind === "copied") === true;
+    const copied = [...new Set([sent, acknowledged])].filter(isCopied);
+    if (copied[0] !== undefined)
+      return { fate: "doubled", stages: copied, damage: damages[copied[0]] ?? [] };
+    const [nearest = []] = [damages[sent], damages[acknowledged]]
+      .filter((damage) => damage !== undefined)
+      .sort((left, right) => left.length - right.length);
+    return { fate: "half-done", stages: [], damage: nearest };
   }
 }
 
-/** An error's times and request numbers are no part of its words. */
-function withoutNumbers(answer: ReadAnswer): ReadAnswer {
-  const values = answer.values.map((it) => ({
-    ...it,
-    value: it.value?.replace(/[\da-f-]{8,}|\d+/gi, "0") ?? null,
-  }));
-  return { ...answer, values };
+/** Whether an `@ignore` names this path or column, or one that encloses it. */
+export function isIgnored(name: string, ignores: readonly string[] = []): boolean {
+  const plain = (text: string): string => text.replaceAll(ROWS, "");
+  return ignores.some((outer) => isWithin(plain(name), plain(outer)));
+}
+
+function termsOf({ notes, ignores, table }: TableRead, yardsticks: readonly Yardstick[]): Terms {
+  const varying = new Set([
+    ...(notes.restless ?? []),
+    ...yardsticks.flatMap((it) => [...it.varying]),
+  ]);
+  // A line for the table `audit` is none for the table `audit.log`.
+  const own = ignores?.filter((name) => table === undefined || isWithin(name, table));
+  const ignored = new Map<string, boolean>();
+  return {
+    varies: (path) => varying.has(path) || Boolean(notes.passing?.some((it) => isWithin(path, it))),
+    ignores(path) {
+      const isLeftOut =
+        ignored.get(path) ??
+        (isIgnored(nameOfPath(path, table), own) ||
+          Boolean(notes.growing?.some((it) => isWithin(path, it))));
+      ignored.set(path, isLeftOut);
+      return isLeftOut;
+    },
+    passesOn: (path) =>
+      Boolean(notes.restless?.includes(path) || notes.passing?.some((it) => isWithin(path, it))),
+    label: (path) => (table === undefined ? path : nameOfPath(path, table)),
+    noun: table === undefined ? "item" : "row",
+  };
 }

@@ -4,7 +4,7 @@
  * writes, and may have a size limit.
  */
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
-import { showsWrite } from "./answers.ts";
+import { showsWrite, wholeOf } from "./answers.ts";
 import type { Comparison } from "./comparison.ts";
 
 const ADVICE = "ask for a larger page, or read by id";
@@ -15,23 +15,22 @@ export function showsNewWrite(read: ReadDescription): boolean {
 
 /** The application acknowledges writes that no longer become whole. A queue may still hold them. */
 export function isStalled(comparison: Comparison): boolean {
-  const { read } = comparison;
+  const { newWrite, fresh } = comparison.read.controls;
   const isMissed = (answer: ReadAnswer): boolean =>
     ["absent", "half-done"].includes(comparison.findingOf(answer).fate);
-  const shown = read.controls.fresh.filter((answer) => showsWrite(answer, read));
-  return showsNewWrite(read)
-    ? shown.length > 0 && shown.every(isMissed)
-    : read.controls.newWrite.some(isMissed);
+  return newWrite.some(isMissed) && (fresh.at(-1) ?? []).every(isMissed);
 }
 
 /** Why the read may miss a write that is stored. Undefined if nothing suggests that. */
 export function whyMissesAreDoubted(comparison: Comparison): string | undefined {
   const { read } = comparison;
   const { gaveUpMs, size } = read.notes;
-  const { newWrite, afterLogin, proven, fresh, young } = read.controls;
+  const { newWrite, afterLogin, young } = read.controls;
+  const fresh = read.controls.fresh.at(-1) ?? [];
   if (gaveUpMs !== undefined)
     return `writes were still appearing after ${gaveUpMs / 1_000} s: raise --workload-option drainMs, or lower --rate`;
-  if (read.by === "latest" && !proven.every((answer) => showsWrite(answer, read)))
+  if (read.by === "rows") return undefined;
+  if (read.by === "latest" && !wholeOf(read).every((answer) => showsWrite(answer, read)))
     return "the read also misses the last write without a fault, so something else may overwrite the value";
   const limit = sizeLimitOf(read);
   if (limit !== undefined) return limit;
@@ -63,10 +62,12 @@ function sizeLimitOf(read: ReadDescription): string | undefined {
  */
 export function whyFindsAreDoubted(read: ReadDescription): string | undefined {
   const { proof, controls } = read;
-  const [whole] = proof.whole;
-  const unwritten = controls.unwritten.length > 0 ? controls.unwritten : proof.unwritten;
-  const cut = controls.cut.length > 0 ? controls.cut : proof.cut;
-  if (whole === undefined || showsWrite(whole, { ...read, proof: { ...proof, unwritten, cut } }))
-    return undefined;
+  const [whole] = wholeOf(read);
+  if (whole === undefined || controls.unwritten.length === 0) return undefined;
+  const later = proof.stages
+    .slice(1)
+    .map((old, index) => (controls.proven[index + 1]?.length ? controls.proven[index + 1] : old));
+  const stages = [controls.unwritten, ...later.map((answers) => answers ?? [])];
+  if (showsWrite(whole, { ...read, proof: { ...proof, stages } })) return undefined;
   return "the read now replies the same for a write that was never made";
 }

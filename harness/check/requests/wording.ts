@@ -1,8 +1,7 @@
 /** Says what the reads of a request file show of a write. */
-import { counted, quotedNames } from "../shared/wording.ts";
-import { isServed, unmetBy } from "./answers.ts";
-import { errorOf, isMiss, isThere, namesIn, type Reading } from "./readings.ts";
-import type { TracedWrite } from "./writes.ts";
+import { quotedNames } from "../shared/wording.ts";
+import { unmetBy } from "./answers.ts";
+import { errorOf, hasTrace, isMiss, namesIn, type Reading } from "./readings.ts";
 
 function clauseOf({ damage: [first] }: Reading): string | undefined {
   return first && `${first.found}, while ${first.usual}`;
@@ -13,8 +12,7 @@ export function describeMiss(reading: Reading): string {
   const { read, comparison, fate, answer, isDestroyed } = reading;
   if (isDestroyed) return JSON.stringify(errorOf(reading));
   if (fate === "absent") {
-    if (answer.isUndone || (comparison.showsRemoval && isServed(answer))) return "it undone";
-    return "nothing";
+    return answer.isUndone || !comparison.isAbsent(answer) ? "it undone" : "nothing";
   }
   const unmet = unmetBy(answer, read);
   if (unmet.length > 0) return `a reply that breaks @expect ${unmet.join(" and ")}`;
@@ -28,23 +26,12 @@ export function describeParts(readings: readonly Reading[]): string {
   const [first] = parts;
   const named = (some: readonly Reading[]): string => quotedNames(namesIn(some));
   if (first === undefined)
-    return `in ${named(readings.filter(isThere))} but not in ${named(readings.filter(isMiss))}`;
+    return `in ${named(readings.filter(hasTrace))} but not in ${named(readings.filter(isMiss))}`;
   if (first.isDestroyed) return `unreadable in ${named([first])} (${errorOf(first)})`;
   const unmet = unmetBy(first.answer, first.read);
-  if (unmet.length === 0) return `only partly in ${named(parts)}`;
-  return `in ${named([first])}, but breaks @expect ${unmet.join(" and ")}`;
-}
-
-/** Completes a check's result. Empty unless some of these writes are whole, but differ. */
-export function describeOddities(writes: readonly TracedWrite[]): string {
-  const odd = writes.flatMap(({ readings }) =>
-    readings
-      .filter(({ fate }) => fate === "whole")
-      .flatMap(({ comparison, answer }) => comparison.oddities(answer))
-      .slice(0, 1),
+  const isChanged = parts.every(
+    ({ damage }) => damage.length > 0 && damage.every(({ kind }) => kind === "changed"),
   );
-  const [first] = odd;
-  if (first === undefined) return "";
-  const differ = `${counted(odd.length, "write")} differ${odd.length === 1 ? "s" : ""}`;
-  return `; ${differ} without damage, e.g. ${first.found}, while ${first.usual}`;
+  if (unmet.length === 0) return `${isChanged ? "different" : "only partly"} in ${named(parts)}`;
+  return `in ${named([first])}, but breaks @expect ${unmet.join(" and ")}`;
 }

@@ -3,164 +3,154 @@
  * showed of it. Every check of those writes filters this table.
  */
 import { unpackReads } from "../../record/packed-reads.ts";
-import type { ReadDescription, RecordedReadBack } from "../../record/request-details.ts";
-import type { RecordedTotals } from "../../record/totals.ts";
+import type {
+  OwnWrite,
+  ReadDescription,
+  RecordedReadBack,
+  WriteProgress,
+} from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
 import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
-import { findingsOf, isSettled, type LoadWrite, type Span } from "../totals/findings.ts";
+import { groupBy } from "../shared/stats.ts";
+import { findingsOf } from "../totals/findings.ts";
 import type { Comparison, Fate } from "./comparison.ts";
-import { FinalRead, fateOf, patternOf, type Reading } from "./readings.ts";
+import { evidenceOf } from "./evidence.ts";
+import { withOverwrites } from "./overwrites.ts";
+import { FinalRead, fateAt, fateOf, isUnanswered, type Reading } from "./readings.ts";
+import { tablesOf } from "./tables.ts";
 
 export interface TracedWrite {
   readonly id: string;
   /** Those that may have reached the application, in order. Never empty. */
   readonly attempts: readonly Operation[];
+  readonly progress: WriteProgress;
+  /** All of its requests were. */
   readonly isAcknowledged: boolean;
   /** It was sent again, even if no retry arrived. */
   readonly isRetried: boolean;
   readonly fate: Fate;
-  /** One for each read that was asked. */
+  /** One for each read that was asked, and for each table of a `COUNT`. */
   readonly readings: readonly Reading[];
-  /** It is absent, except for a part that the application's refusals leave without a fault too. */
-  readonly isLikeRefusal: boolean;
 }
 
 export interface WriteTable
-  extends Pick<RecordedReadBack, "retriedToEnd" | "readAt" | "exchanges" | "totals"> {
+  extends Pick<RecordedReadBack, "retriedToEnd" | "readAt" | "exchanges" | "totals" | "write"> {
+  readonly reads: readonly ReadDescription[];
+  /** One for each of those, or for each table of a `COUNT`. */
   readonly comparisons: readonly Comparison[];
+  /** Those of the load, and then those of `ownWrites` that are damaged. */
   readonly writes: readonly TracedWrite[];
+  readonly ownWrites: readonly TracedWrite[];
   /** The operation of the read-back. */
   readonly operation: Operation;
   /** When the writes that did not succeed ended. */
   readonly failures: readonly Micros[];
-  /** By the totals, at least this many of the writes that no read follows are not stored. */
-  readonly absentByTotals: number;
 }
 
-const unpacked = new WeakMap<RecordedReadBack, readonly FinalRead[]>();
+const DAMAGED: readonly Fate[] = ["lost", "half-done", "doubled"];
+
 const joined = new WeakMap<readonly Operation[], WriteTable>();
 
 /** Undefined for any other workload, and for a run that ended before its read-back. */
 export function tableOf(operations: readonly Operation[]): WriteTable | undefined {
   const known = joined.get(operations);
   if (known !== undefined) return known;
+  // Clients at two sites each read their own writes back.
   const readBacks = operations.flatMap(({ details }) => details?.readBack ?? []);
   const operation = operations.find(({ details }) => details?.readBack !== undefined);
-  if (operation === undefined) return undefined;
-  // Clients at two sites each read their own writes back.
-  const reads = readBacks.flatMap(readsIn);
-  const comparisons = reads.map(({ comparison }) => comparison);
-  const refusals = readBacks.flatMap((readBack) => readBack.refusals);
-  const totals = readBacks[0]?.totals;
-  const table = {
-    comparisons,
-    ...decidedBy(totals, comparisons, join(operations, reads, refusals)),
+  const [first] = readBacks;
+  if (operation === undefined || first === undefined) return undefined;
+  const files = readBacks.map((readBack) => withOverwrites(unpackReads(readBack), operations));
+  const finals = files.flatMap((reads) =>
+    reads.flatMap((read) => tablesOf(read, reads)).map((read) => new FinalRead(read)),
+  );
+  const { totals, write, readAt } = first;
+  const trace = (sendings: readonly Operation[]): readonly TracedWrite[] =>
+    traced(sendings, finals, write.length);
+  const ofLoad = operations.filter(({ role, value }) => role !== "readback" && value !== null);
+  const load = [...groupBy(ofLoad, ({ value }) => `${value}`).values()].flatMap(trace);
+  const ownWrites = readBacks
+    .flatMap((readBack) => readBack.ownWrites)
+    .flatMap((own) => trace([asOperation(own, operation, write.length)]));
+  const table = withTotals({
+    reads: files.flat(),
+    comparisons: finals.map(({ comparison }) => comparison),
+    writes: [...load, ...ownWrites.filter(({ fate }) => DAMAGED.includes(fate))],
+    ownWrites,
     ...(totals && { totals }),
+    write,
     operation,
     failures: failureTimesOf(operations),
     retriedToEnd: readBacks.flatMap(({ retriedToEnd }) => retriedToEnd),
-    readAt: readBacks[0]?.readAt ?? null,
+    readAt,
     exchanges: Object.fromEntries(readBacks.flatMap(({ exchanges }) => Object.entries(exchanges))),
-  };
+  });
   joined.set(operations, table);
   return table;
 }
 
 /** The reads of a request file. Empty where `tableOf` has no table. */
 export function readsOf(operations: readonly Operation[]): readonly ReadDescription[] {
-  return tableOf(operations)?.comparisons.map(({ read }) => read) ?? [];
+  return tableOf(operations)?.reads ?? [];
 }
 
-/** How often a write is stored whole. One that counts as absent may still have a part stored. */
-export function storedOf(
-  { isAcknowledged, isCut }: Pick<LoadWrite, "isAcknowledged" | "isCut">,
-  readings: readonly Reading[],
-): Span {
-  const fate = isCut ? "cut" : fateOf(readings, isAcknowledged);
-  if (fate === "cut") return { least: 0, most: 0 };
-  if (fate === "doubled") return { least: 1, most: Number.POSITIVE_INFINITY };
-  const hasRemains = readings.some(({ answer }) => answer.isUndone);
-  if (fate === "absent") return { least: 0, most: hasRemains ? 1 : 0 };
-  return { least: fate === "acknowledged" || fate === "whole" ? 1 : 0, most: 1 };
+/** The totals decide the writes whose ids do not. */
+function withTotals(table: WriteTable): WriteTable {
+  const { totals, reads, comparisons, ownWrites, write } = table;
+  const found =
+    totals && findingsOf(totals, reads, evidenceOf([...table.writes, ...ownWrites], comparisons));
+  const isCovered =
+    found?.tables.some(({ isTouched }) => isTouched) || reads.some(({ by }) => by === "latest");
+  const decided = (it: TracedWrite): TracedWrite => {
+    if (it.fate !== "unread" || it.readings.some(isUnanswered)) return it;
+    const stage = found?.settled.get(it.id);
+    if (stage !== undefined) return { ...it, fate: fateAt(stage, write.length) };
+    return isCovered || it.readings.length > 0 ? { ...it, fate: "covered" } : it;
+  };
+  return { ...table, writes: table.writes.map(decided) };
 }
 
-/** A write as the rule for totals takes it. */
-export function loadWriteOf(write: TracedWrite, ageMs?: number): LoadWrite {
-  const { isAcknowledged, isRetried, attempts, readings } = write;
-  const isCut = attempts.every(({ details }) => details?.isCut);
-  const stored = storedOf({ isAcknowledged, isCut }, readings);
-  return { isAcknowledged, isRetried, isCut, stored, ageMs };
+/** The history has no operation for it, so it borrows that of the read-back. */
+function asOperation(
+  { id, at, ...progress }: OwnWrite,
+  readBack: Operation,
+  requestCount: number,
+): Operation {
+  const isWhole = progress.acknowledged === requestCount;
+  return {
+    ...readBack,
+    f: "write",
+    key: id,
+    value: id,
+    role: "probe",
+    invokedAt: at,
+    end: isWhole ? { kind: "ok", at, value: null } : { kind: "info" },
+    abandonedAt: at,
+    details: { progress },
+  };
 }
 
-/** The totals decide the writes that no read follows, if they have all of those or none. */
-function decidedBy(
-  totals: RecordedTotals | undefined,
-  comparisons: readonly Comparison[],
-  writes: readonly TracedWrite[],
-): Pick<WriteTable, "writes" | "absentByTotals"> {
-  const reads = comparisons.map(({ read }) => read);
-  const load = totals === undefined ? [] : writes.map((write) => loadWriteOf(write));
-  const found = totals && findingsOf(totals, reads, load);
-  const isUnread = ({ fate, readings }: TracedWrite): boolean =>
-    fate === "unread" && readings.length === 0;
-  const withFate = (fate: Fate): readonly TracedWrite[] =>
-    writes.map((write) => (isUnread(write) ? { ...write, fate } : write));
-  const isCovered = Boolean(found?.checked.length) || reads.some(({ by }) => by === "latest");
-  if (found === undefined || !isSettled(found))
-    return { writes: isCovered ? withFate("covered") : writes, absentByTotals: 0 };
-  const { agreed, byReads } = found;
-  const stored = agreed.most - byReads.least;
-  const absentByTotals = Math.max(0, writes.filter(isUnread).length - stored);
-  if (stored === 0) return { writes: withFate("absent"), absentByTotals };
-  if (agreed.least === byReads.most) return { writes: withFate("whole"), absentByTotals };
-  return { writes: isCovered ? withFate("covered") : writes, absentByTotals };
-}
-
-function readsIn(readBack: RecordedReadBack): readonly FinalRead[] {
-  const reads = unpacked.get(readBack) ?? unpackReads(readBack).map((read) => new FinalRead(read));
-  unpacked.set(readBack, reads);
-  return reads;
-}
-
-function join(
-  operations: readonly Operation[],
+/** Empty for a write that has not reached the application, and that no read was asked for. */
+function traced(
+  sendings: readonly Operation[],
   reads: readonly FinalRead[],
-  refusals: readonly string[],
+  requestCount: number,
 ): readonly TracedWrite[] {
-  const readingsOf = (id: string, isAcknowledged: boolean): readonly Reading[] =>
-    reads.flatMap((read) => read.readingOf(id, isAcknowledged));
-  const ofRefusals = new Set(refusals.map((id) => patternOf(readingsOf(id, false))));
-  return [...sendingsOf(operations)].flatMap(([id, sendings]) => {
-    const isAcknowledged = sendings.some(({ end }) => end.kind === "ok");
-    const arrived = sendings.filter(({ end }) => end.kind !== "fail");
-    const isCut = arrived.length > 0 && arrived.every(({ details }) => details?.isCut);
-    const readings = isCut ? [] : readingsOf(id, isAcknowledged);
-    if (arrived.length === 0 && readings.length === 0) return [];
-    const fate = isCut ? "cut" : fateOf(readings, isAcknowledged);
-    const isLikeRefusal =
-      fate === "half-done" && !isAcknowledged && ofRefusals.has(patternOf(readings));
-    return {
-      id,
-      attempts: arrived.length > 0 ? arrived : sendings,
-      isAcknowledged,
-      isRetried: sendings.length > 1,
-      fate: isLikeRefusal ? "absent" : fate,
-      readings,
-      isLikeRefusal,
-    };
+  const id = sendings[0]?.value ?? "";
+  const all = sendings.map(({ end, details }): WriteProgress => {
+    const acknowledged = end.kind === "ok" ? requestCount : 0;
+    return details?.progress ?? { acknowledged, sent: end.kind === "fail" ? 0 : requestCount };
   });
-}
-
-/** The operations of each write, by its id. */
-function sendingsOf(operations: readonly Operation[]): ReadonlyMap<string, readonly Operation[]> {
-  const byId = new Map<string, Operation[]>();
-  for (const operation of operations) {
-    const { role, value } = operation;
-    if (role === "readback" || value === null) continue;
-    const sendings = byId.get(value) ?? [];
-    byId.set(value, sendings);
-    sendings.push(operation);
-  }
-  return byId;
+  const acknowledged = Math.max(...all.map((it) => it.acknowledged));
+  const progress = { acknowledged, sent: Math.max(1, ...all.map(({ sent }) => sent)) };
+  const arrived = sendings.filter(({ end }) => end.kind !== "fail");
+  const readings = reads.flatMap((read) => read.readingOf(id, progress));
+  if (arrived.length === 0 && readings.length === 0) return [];
+  const attempts = arrived.length > 0 ? arrived : sendings;
+  const fate = fateOf(readings, progress, requestCount);
+  const isAcknowledged = acknowledged === requestCount;
+  return [
+    { id, attempts, progress, isAcknowledged, isRetried: sendings.length > 1, fate, readings },
+  ];
 }

@@ -1,55 +1,57 @@
 /**
- * A yardstick is what is equal in the replies for some writes that no fault has hit. It counts each
- * trait of a reply: how many values a path has, how many of those are filled, how often they have
+ * A yardstick is what is equal in the answers for some writes that no fault has hit. It counts each
+ * trait of an answer: how many values a path has, how many of those are filled, how often they have
  * the id, and how often each value and each text of the write occurs there.
  */
-import type { ReadAnswer, ReadNotes } from "../../record/request-details.ts";
+import type { ReadAnswer } from "../../record/request-details.ts";
 import { VARYING } from "./answers.ts";
 
-export interface Range {
+export interface Trait {
+  /**
+   * `value` and `sent` have a text. A value is `bare` if it has neither the id nor a text that the
+   * write has sent.
+   */
+  readonly kind: "count" | "filled" | "empty" | "bare" | "ids" | "value" | "sent";
+  readonly text?: string;
+}
+
+/** How often the references have a trait. `owners` of them have it at all. */
+export interface Range extends Trait {
   readonly least: number;
   readonly most: number;
+  readonly owners: number;
 }
 
-export interface Trait {
-  /** `value` and `sent` have a text. An exact copy of a text that the write had sent is `kept`. */
-  readonly kind: "count" | "filled" | "ids" | "value" | "sent" | "kept";
-  readonly text: string | null;
-}
+type Traits = ReadonlyMap<string, ReadonlyMap<string, Trait & { readonly times: number }>>;
 
-/** By path, and then by the key of a trait. */
-type Traits<Measure> = ReadonlyMap<string, ReadonlyMap<string, Trait & Measure>>;
-
-/** `owners`: how many references have it. The range is among those. */
-type Measured = Trait & Range & { readonly owners: number };
-
-export const COUNT: Trait = { kind: "count", text: null };
-export const FILLED: Trait = { kind: "filled", text: null };
-export const IDS: Trait = { kind: "ids", text: null };
-const NEVER: Range = { least: 0, most: 0 };
+export const COUNT: Trait = { kind: "count" };
+export const FILLED: Trait = { kind: "filled" };
+export const IDS: Trait = { kind: "ids" };
 
 function keyOf({ kind, text }: Trait): string {
-  return text === null ? kind : `${kind} ${text}`;
+  return text === undefined ? kind : `${kind} ${text}`;
 }
 
-const counted = new WeakMap<ReadAnswer, Traits<{ readonly times: number }>>();
+const counted = new WeakMap<ReadAnswer, Traits>();
 
-export function traitsOf(answer: ReadAnswer): Traits<{ readonly times: number }> {
+/** By path, and then by the key of a trait. */
+export function traitsOf(answer: ReadAnswer): Traits {
   const known = counted.get(answer);
   if (known !== undefined) return known;
   const paths = new Map<string, Map<string, Trait & { times: number }>>();
   for (const { path, value, count, ids = 0, sent = [] } of answer.values) {
     const traits = paths.get(path) ?? new Map<string, Trait & { times: number }>();
     paths.set(path, traits);
-    const add = (trait: Trait, times: number): void => {
+    const add = (trait: Trait, times = count): void => {
       const key = keyOf(trait);
       traits.set(key, { ...trait, times: times + (traits.get(key)?.times ?? 0) });
     };
-    add(COUNT, count);
-    add({ kind: "value", text: value }, count);
-    if (value !== null) add(FILLED, count);
+    add(COUNT);
+    add({ kind: value === null ? "empty" : "filled" });
+    if (value !== null) add({ kind: "value", text: value });
+    if (value !== null && ids === 0 && sent.length === 0) add({ kind: "bare" });
     if (ids > 0) add(IDS, ids);
-    for (const text of sent) add({ kind: text === value ? "kept" : "sent", text }, count);
+    for (const text of sent) add({ kind: "sent", text });
   }
   counted.set(answer, paths);
   return paths;
@@ -67,100 +69,57 @@ export function isWithin(path: string, outer: string): boolean {
 export class Yardstick {
   readonly references: readonly ReadAnswer[];
   readonly statuses: ReadonlySet<number | null>;
-  /** The paths that every reference has, each before its parts. */
+  /** The paths that any reference has, each before its parts. */
   readonly paths: readonly string[];
-  readonly #traits = new Map<string, Map<string, Measured>>();
-  readonly #earlier: readonly ReadAnswer[];
-  readonly #notes: ReadNotes;
-  readonly #common = new Map<string, readonly (Trait & Range)[]>();
-  readonly #constant = new Map<string, boolean>();
+  /** The paths whose values differ from write to write. */
+  readonly varying = new Set<string>();
+  readonly #ranges = new Map<string, Map<string, Range>>();
+  readonly #common = new Map<string, readonly Range[]>();
 
-  /**
-   * @param earlier replies that such writes have had while they were younger
-   * @param notes name the paths that change with every reading
-   */
-  constructor(references: readonly ReadAnswer[], earlier: readonly ReadAnswer[], notes: ReadNotes) {
+  constructor(references: readonly ReadAnswer[]) {
     this.references = references;
     this.statuses = new Set(references.map(({ status }) => status));
-    this.#earlier = [...new Set(earlier)].filter(({ status }) => this.statuses.has(status));
-    this.#notes = notes;
     for (const answer of references) this.#add(answer);
-    const isCommon = (path: string): boolean => this.rangeOf(path, COUNT).least > 0;
-    this.paths = [...this.#traits.keys()].filter((it) => isCommon(it) && !this.ignores(it)).sort();
+    this.paths = [...this.#ranges.keys()].sort();
+    for (const [path, ranges] of this.#ranges) {
+      const all = [...ranges.values()];
+      const filled = this.rangeOf(path, FILLED).owners;
+      // One reference alone does not show that a value is the usual one.
+      const isOwn = ({ kind, text, owners }: Range): boolean =>
+        kind === "value" &&
+        (text === VARYING || owners < filled || owners < Math.min(2, references.length));
+      if (all.some(isOwn)) this.varying.add(path);
+      const common = all.filter((it) => it.owners === references.length && it.text !== VARYING);
+      this.#common.set(path, common);
+    }
   }
 
   #add(answer: ReadAnswer): void {
     for (const [path, traits] of traitsOf(answer)) {
-      const ranges = this.#traits.get(path) ?? new Map<string, Measured>();
-      this.#traits.set(path, ranges);
-      for (const [key, { kind, text, times }] of traits) {
+      const ranges = this.#ranges.get(path) ?? new Map<string, Range>();
+      this.#ranges.set(path, ranges);
+      for (const [key, { times, ...trait }] of traits) {
         const { least = times, most = times, owners = 0 } = ranges.get(key) ?? {};
-        const range = { least: Math.min(least, times), most: Math.max(most, times) };
-        ranges.set(key, { kind, text, ...range, owners: owners + 1 });
+        const span = { least: Math.min(least, times), most: Math.max(most, times) };
+        ranges.set(key, { ...trait, ...span, owners: owners + 1 });
       }
     }
   }
 
-  /** Whether it has more or fewer values with every reading. */
-  ignores(path: string): boolean {
-    return this.#notes.growing?.some((outer) => isWithin(path, outer)) ?? false;
-  }
-
   rangeOf(path: string, trait: Trait): Range {
-    const range = this.#traits.get(path)?.get(keyOf(trait));
-    if (range === undefined) return NEVER;
-    return range.owners === this.references.length ? range : { least: 0, most: range.most };
+    const range = this.#ranges.get(path)?.get(keyOf(trait));
+    if (range === undefined) return { ...trait, least: 0, most: 0, owners: 0 };
+    return range.owners === this.references.length ? range : { ...range, least: 0 };
   }
 
   /** The traits that every reference has at this path. */
-  commonAt(path: string): readonly (Trait & Range)[] {
-    const known = this.#common.get(path);
-    if (known !== undefined) return known;
-    const [first] = this.references;
-    const traits = [...((first && traitsOf(first).get(path)?.values()) ?? [])];
-    const common = traits
-      .filter(({ text }) => text !== VARYING)
-      .map(({ kind, text }) => ({ kind, text, ...this.rangeOf(path, { kind, text }) }))
-      .filter(({ least }) => least > 0);
-    this.#common.set(path, common);
-    return common;
+  commonAt(path: string): readonly Range[] {
+    return this.#common.get(path) ?? [];
   }
 
-  /** At a path that only some references have: what the write has sent, and all of those keep. */
-  keptAtOptional(path: string): readonly Trait[] {
-    const traits = this.#traits.get(path);
-    const owners = traits?.get(keyOf(COUNT))?.owners ?? 0;
-    if (traits === undefined || owners === this.references.length) return [];
-    return [...traits.values()].filter((trait) => trait.kind === "kept" && trait.owners === owners);
-  }
-
-  /** Whether all references have the same values there, or none has the path. */
-  isConstant(path: string): boolean {
-    const isCommon = ({ kind, text, owners }: Measured): boolean =>
-      kind !== "value" || (owners === this.references.length && text !== VARYING);
-    const isConstant =
-      this.#constant.get(path) ??
-      (!this.ignores(path) &&
-        !this.#notes.restless?.includes(path) &&
-        [...(this.#traits.get(path)?.values() ?? [])].every(isCommon));
-    this.#constant.set(path, isConstant);
-    return isConstant;
-  }
-
-  /** The values of a reply that no reference has, at paths where all references agree. */
-  unusualIn(answer: ReadAnswer): ReadAnswer["values"] {
-    return answer.values.filter(
-      ({ path, value }) =>
-        this.rangeOf(path, { kind: "value", text: value }).most === 0 && this.isConstant(path),
-    );
-  }
-
-  /** Whether writes have had this value on their way, or this path if no reference has it. */
-  hasPassed(path: string, value: string | null): boolean {
-    const isGone = this.rangeOf(path, COUNT).most === 0;
-    const trait: Trait = isGone ? COUNT : { kind: "value", text: value };
-    return (
-      (isGone || value !== VARYING) && this.#earlier.some((it) => timesIn(it, path, trait) > 0)
-    );
+  /** Whether every reference has this trait equally often. */
+  isExact(path: string, trait: Trait): boolean {
+    const { least, most } = this.rangeOf(path, trait);
+    return least === most;
   }
 }

@@ -71,6 +71,3 @@ export function groupBy<Item>(
   }
   return groups;
 }
-
-/** A variant of new writes is blamed on a fault if the proof would miss it less often than this. */
-export const CHANCE_MIN = 0.01;

@@ -18,15 +18,16 @@ import { errorOf, hasTrace, isDoubled, isMiss, type Reading } from "../requests/
 import { describeParts } from "../requests/wording.ts";
 import { tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
-import { counted, grouped } from "../shared/wording.ts";
+import { grouped } from "../shared/wording.ts";
 import { logAround } from "./fault-logs.ts";
-import { allowFor, INVARIANT_REMEDY, remedyFor } from "./remedies.ts";
+import { linesFor } from "./lines.ts";
+import { isExplainedBy, REMEDIES, remedyFor } from "./remedies.ts";
 import { survivorFindingOf } from "./survivors.ts";
 import { storiesOfTotals } from "./totals.ts";
-import { undoneLinesFor } from "./undone.ts";
 
 /** A story gives this many differences of each read. */
 const DIFFERENCES_MAX = 3;
+const TABLES_MAX = 6;
 /** The page lists this many of the other writes. The history has them all. */
 const OTHERS_MAX = 20;
 
@@ -39,7 +40,6 @@ export function storiesOf(
   const table = tableOf(operations);
   const failed = checks.filter(({ verdict }) => verdict === "fail").map(({ name }) => name);
   if (table === undefined || failed.length === 0) return [];
-  const reads = table.comparisons.map(({ read }) => read);
   const cases = casesOf(table, events).filter((it) => !it.isAllowed);
   const quoted = new Map(Object.entries(table.exchanges));
   const files = filesFindingOf(events, checkWrites(operations));
@@ -52,20 +52,17 @@ export function storiesOf(
       const { write, hit } = example;
       const { sent = [], reads: asked = [] } = quoted.get(write.id) ?? {};
       const others = own.filter((it) => it !== example);
-      const isPartial = check === "durability" || check === "atomicity";
-      const undone = isPartial ? undoneLinesFor(write.readings) : undefined;
-      const allow = allowFor(example, cases, reads, files, undone !== undefined);
+      const ofFiles = files && isExplainedBy(files, example) ? files : undefined;
       const wrong = write.readings.find(check === "duplicates" ? isDoubled : isMiss);
       const story: Story = {
         check,
         title: `Write ${write.id} ${stateOf(example)}`,
         at: sent.at(-1)?.at ?? wrong?.read.at ?? "",
         sent,
-        timing: timingOf(example) + aimSentenceOf(example, events),
-        reads: write.readings.map((reading) => readOf(reading, asked)),
+        timing: timingOf(example) + aimSentenceOf(example, events) + spreadOf(own),
+        reads: shownOf(write.readings).map((reading) => readOf(reading, asked)),
         remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
-        ...(undone && { undone }),
-        ...(allow && { allow }),
+        ...linesFor([example, ...others], ofFiles),
         otherCount: others.length,
         others: others.slice(0, OTHERS_MAX).map((it) => ({
           id: it.write.id,
@@ -79,10 +76,8 @@ export function storiesOf(
   );
   const broken = table.comparisons.filter(({ read }) => breaksInvariant(read)).slice(0, 1);
   const totals = runTotalsOf(table, events);
-  const suspected = totals?.short.length
-    ? suspectFilesOf(events, checkWrites(operations))
-    : undefined;
-  const ofTotals = totals === undefined ? [] : storiesOfTotals(totals, reads, files ?? suspected);
+  const suspected = totals?.missing ? suspectFilesOf(events, checkWrites(operations)) : undefined;
+  const ofTotals = totals === undefined ? [] : storiesOfTotals(totals, table, files ?? suspected);
   return [
     ...ofWrites,
     ...ofTotals.filter(({ check }) => failed.includes(check)),
@@ -91,13 +86,17 @@ export function storiesOf(
 }
 
 function stateOf({ check, write }: Case): string {
-  if (check === "duplicates") return "is stored more than once";
+  if (check === "duplicates")
+    return write.readings.some((it) => copiesIn(it) > 1)
+      ? "is stored more than once"
+      : "has further rows";
   if (check === "retries") return "is not stored whole, and every retry of it fails";
   if (check === "atomicity") return `is half done: it is ${describeParts(write.readings)}`;
+  if (!write.isAcknowledged) return "has lost a request that was acknowledged";
   if (write.readings.some(hasTrace))
     return `was acknowledged, but is incomplete: it is ${describeParts(write.readings)}`;
   const isUndone = write.readings.some(
-    ({ comparison, answer }) => comparison.showsRemoval || answer.isUndone,
+    ({ comparison, answer, fate }) => fate === "absent" && !comparison.isAbsent(answer),
   );
   return `was acknowledged, and is ${isUndone ? "undone" : "lost"}`;
 }
@@ -123,6 +122,25 @@ function timingOf({ write: { attempts }, hit }: Case): string {
     : `${sent}, and ${what} ${spanOf(endedAtOf(last) - from)} after it.`;
 }
 
+/** How old the acknowledged writes among these were, so that the user can tell a crash from a cleanup. */
+function spreadOf(cases: readonly Case[]): string {
+  const ages = cases.map(({ ageMs }) => ageMs ?? Number.POSITIVE_INFINITY);
+  if (cases.length < 2 || cases[0]?.check !== "durability") return "";
+  const after = ages.filter((ageMs) => !Number.isFinite(ageMs)).length;
+  if (after > 0) return ` Of all ${grouped(cases.length)}, no fault came after ${grouped(after)}.`;
+  const oldestMs = ages.reduce((oldest, ageMs) => Math.max(oldest, ageMs));
+  return ` All ${grouped(cases.length)} were at most ${spanOf(1_000 * oldestMs)} old at a fault.`;
+}
+
+/** A store may have hundreds of tables. Those that differ come first. */
+function shownOf(readings: readonly Reading[]): readonly Reading[] {
+  const tables = readings.filter(({ read, isSilent }) => read.by === "rows" && isSilent !== true);
+  const ranked = tables.toSorted(
+    (left, right) => Number(left.fate === "whole") - Number(right.fate === "whole"),
+  );
+  return [...readings.filter(({ read }) => read.by !== "rows"), ...ranked.slice(0, TABLES_MAX)];
+}
+
 function isAimedAt({ write, hit }: Case, events: readonly RunEvent[]): boolean {
   return hit !== undefined && aimedValueOf(hit.span.fault, events) === write.id;
 }
@@ -136,12 +154,14 @@ function aimSentenceOf(example: Case, events: readonly RunEvent[]): string {
 
 function findingOf(reading: Reading): string {
   const { fate, read, comparison, answer, isDestroyed } = reading;
-  if (fate === "doubled") return counted(copiesIn(reading), "copy", "copies");
-  if (fate === "absent") return comparison.showsRemoval || answer.isUndone ? "undone" : "absent";
+  if (fate === "doubled")
+    return copiesIn(reading) > 1 ? `${copiesIn(reading)} copies` : "further rows";
+  if (fate === "absent") return comparison.isAbsent(answer) ? "absent" : "undone";
   if (fate !== "half-done") return fate === "whole" ? "whole" : "no answer";
   const unmet = unmetBy(answer, read);
   if (unmet.length > 0) return `breaks @expect ${unmet.join(" and ")}`;
-  return isDestroyed ? "unreadable" : "only a part";
+  if (isDestroyed) return "unreadable";
+  return reading.damage.every(({ kind }) => kind === "changed") ? "different" : "only a part";
 }
 
 function sentenceOf(clause: string): string {
@@ -149,8 +169,9 @@ function sentenceOf(clause: string): string {
 }
 
 function readOf(reading: Reading, asked: readonly QuotedExchange[]): StoryRead {
-  const { name, at, notes } = reading.read;
-  const { request = "", reply = errorOf(reading) } = asked.find((it) => it.name === name) ?? {};
+  const { name, at } = reading.read;
+  const unquoted = reading.fate === "unread" ? errorOf(reading) : "";
+  const { request = "", reply = unquoted } = asked.find((it) => it.name === name) ?? {};
   const differences = reading.damage
     .slice(0, DIFFERENCES_MAX)
     .map(({ found, usual }) => `${sentenceOf(found)} ${sentenceOf(usual)}`);
@@ -162,7 +183,6 @@ function readOf(reading: Reading, asked: readonly QuotedExchange[]): StoryRead {
     finding: findingOf(reading),
     isWhole: reading.fate === "whole",
     ...(differences.length > 0 && { differences }),
-    ...(notes.example && { usualReply: notes.example.reply }),
   };
 }
 
@@ -174,8 +194,8 @@ function ofInvariant(comparison: Comparison): readonly Story[] {
     title: `The invariant of "${read.name}" held before the faults, and no longer does`,
     at: read.at,
     sent: [],
-    reads: [readOf({ read, comparison, answer, fate: "half-done", damage: [] }, asked)],
-    remedy: INVARIANT_REMEDY,
+    reads: [readOf({ read, comparison, answer, fate: "half-done", stages: [], damage: [] }, asked)],
+    remedy: REMEDIES.invariant,
     otherCount: 0,
     others: [],
     log: [],

@@ -1,159 +1,124 @@
 /** Tells the story of each check that the totals of a request file fail. */
-import type { ReadDescription, TotalAllowance } from "../../record/request-details.ts";
+import type { TotalAllowance } from "../../record/request-details.ts";
 import type { Story, StoryRead } from "../../record/story.ts";
 import { formatDuration } from "../../support/input/duration.ts";
 import type { RunTotals } from "../durability/run-totals.ts";
-import { describeDisagreement } from "../durability/totals.ts";
+import { hasStalled } from "../durability/totals.ts";
 import type { FilesFinding } from "../native/lost-files.ts";
 import { WRITE_BACK_MS } from "../requests/allowances.ts";
+import type { WriteTable } from "../requests/writes.ts";
+import { groupBy } from "../shared/stats.ts";
 import { counted, grouped } from "../shared/wording.ts";
-import { type Finding, isEmpty } from "../totals/findings.ts";
-import { describeAmounts, describeSteps, labelOf, signed, typedName } from "../totals/wording.ts";
+import type { Finding } from "../totals/findings.ts";
+import { describeFinding, describeSteps, labelOf, listed, typedName } from "../totals/wording.ts";
+import { ignoreLinesOf } from "./lines.ts";
+import { REMEDIES } from "./remedies.ts";
 
-interface Told extends Pick<Story, "check" | "title" | "remedy"> {
-  /** The totals that are wrong, and those that the story shows. */
-  readonly wrong: readonly Finding[];
-  readonly shown: readonly Finding[];
-  /** What the narrowest line allows for the wrong ones. */
-  readonly allowance: Omit<TotalAllowance, "name">;
+type Allowance = Omit<TotalAllowance, "name">;
+
+const TITLES = {
+  durability: "The store lacks what writes have added",
+  atomicity: "Writes are half done",
+  duplicates: "Writes are stored more than once",
+} as const;
+
+/** Whether the lowest number of some column has risen, as it does when the oldest rows go. */
+function lacksOldest({ table }: Finding): boolean {
+  return table.totals.some(
+    ({ measure, moved, proofMoves }) =>
+      measure === "lowest" && moved > 0 && proofMoves.every(({ move }) => move === 0),
+  );
 }
 
-const AMBIGUOUS =
-  "Counts cannot tell that from a part that the application leaves on purpose, such as an orphaned file or a refund's row.";
+/** The narrowest that accepts it. Undefined if it takes an `@ignore`. */
+function allowanceFor(finding: Finding, totals: RunTotals): Allowance | undefined {
+  const { total, table, check } = finding;
+  if (total.column !== undefined) return undefined;
+  const isOfCrash = check === "durability" && !lacksOldest(finding) && !hasStalled(finding, totals);
+  const choices: readonly Allowance[] = [
+    ...(check === "atomicity" && !lacksOldest(finding) ? [{ kind: "partial" } as const] : []),
+    ...(isOfCrash ? [{ kind: "loss", lossMs: WRITE_BACK_MS } as const] : []),
+    { kind: "duplicates" },
+    { kind: "loss" },
+  ];
+  return choices.find((choice) =>
+    totals
+      .allowing({ ...choice, name: table.name })
+      .findings.every((it) => it.table.name !== table.name || it.total.column !== undefined),
+  );
+}
+
+function remedyFor(
+  findings: readonly Finding[],
+  totals: RunTotals,
+  table: WriteTable,
+  files: FilesFinding | undefined,
+): string {
+  const [first] = findings;
+  const further = findings.filter(({ writes, total }) => writes > 0 && total.measure === "rows");
+  const names = further.map(({ total }) => typedName(total.name)).join(" ");
+  const log =
+    further.length === 0
+      ? ""
+      : ` A log of attempts looks the same, and takes "# @allow duplicates ${names}".`;
+  if (first?.check === "duplicates")
+    return `${table.writes.some(({ isRetried }) => isRetried) ? REMEDIES.retry : REMEDIES.repeated}${log}`;
+  if (findings.some(lacksOldest)) return REMEDIES.oldest;
+  if (first?.check === "atomicity") return `${REMEDIES.transaction}${log}`;
+  if (findings.some((finding) => hasStalled(finding, totals))) return REMEDIES.stalled;
+  if (files !== undefined) return `${files.evidence} ${files.advice}`;
+  return findings.some(({ kind }) => kind === "floor") ? REMEDIES.otherRows : REMEDIES.unexplained;
+}
 
 export function storiesOfTotals(
   totals: RunTotals,
-  reads: readonly ReadDescription[],
+  table: WriteTable,
   files: FilesFinding | undefined,
 ): readonly Story[] {
-  const told = [lossIn(totals, files), halfDoneIn(totals), surplusIn(totals)];
-  return told.flatMap((it) => (it === undefined ? [] : storyOf(it, totals, reads)));
-}
-
-function lossIn(totals: RunTotals, files: FilesFinding | undefined): Told | undefined {
-  const { short, checked, all } = totals;
-  if (short.length === 0) return undefined;
-  const isStalled = short.some((finding) => finding.isStalled);
-  const isEmptied = short.some((finding) => totals.isEmptied(finding));
-  const isOfSome = checked.some(
-    ({ total, missing }) => missing === 0 && short.some((it) => it.total.read === total.read),
+  const { recorded, findings, acknowledged, interrupted } = totals;
+  const allowances = new Map(findings.map((it) => [it, allowanceFor(it, totals)]));
+  const kinds = groupBy(findings, (it) =>
+    JSON.stringify([it.check, allowances.get(it), it.table.read.name]),
   );
-  const timed = { kind: "loss", lossMs: WRITE_BACK_MS } as const;
-  const isRecent = totals.allowing(linesFor(short, timed)).checked.every((it) => !it.isShort);
-  const remedies = [
-    isStalled &&
-      "New writes add nothing there either, so check that the worker restarts, reconnects and takes over its old locks. A table with a size limit looks the same.",
-    isEmptied &&
-      isOfSome &&
-      "Each crash has emptied it, as it does a cache or an unlogged table. If its rows matter, keep them in a durable table.",
-    files !== undefined && `${files.evidence} ${files.advice}`,
-    isOfSome &&
-      "The writes are stored, but not all of their parts. Commit those, or a job for them, with the write, and take up unfinished jobs at the start.",
-  ];
-  return {
-    check: "durability",
-    title: `Acknowledged writes are lost: ${describeAmounts(checked, all)}`,
-    remedy:
-      remedies.find((remedy) => remedy !== false) ??
-      "Reply only after the write is committed. The run does not show where it was lost, so look for a buffer or a queue in memory.",
-    wrong: short,
-    shown: checked,
-    allowance: isRecent && !isStalled && !isEmptied ? timed : { kind: "loss" },
-  };
-}
-
-function halfDoneIn(totals: RunTotals): Told | undefined {
-  const { compared, agreed, byReads } = totals;
-  if (compared.length === 0 || !isEmpty(agreed)) return undefined;
-  // No more writes are whole than the lowest total has. What the others have besides are parts.
-  const whole = Math.max(Math.floor(agreed.most), Math.ceil(byReads.least));
-  const having = compared.filter(({ span }) => span.least > whole || span.most < whole);
-  const lacking = compared.filter(({ span }) => span.most < agreed.least);
-  // Under `@allow loss` above the write, the parts may be those of acknowledged writes.
-  const exceptions = [
-    { wrong: having, allowance: { kind: "partial" } },
-    { wrong: lacking, allowance: { kind: "loss", lossMs: WRITE_BACK_MS } },
-    { wrong: lacking, allowance: { kind: "loss" } },
-  ] as const;
-  const settles = ({ wrong, allowance }: Pick<Told, "wrong" | "allowance">): boolean =>
-    !isEmpty(totals.allowing(linesFor(wrong, allowance)).agreed);
-  return {
-    ...(exceptions.find(settles) ?? exceptions[0]),
-    check: "atomicity",
-    title: `Writes are half done: ${describeDisagreement(totals)}`,
-    remedy: `Commit all parts of the write in one transaction. If they are in several stores, record the intent first, and finish or undo it at the start. ${AMBIGUOUS}`,
-    shown: compared,
-  };
-}
-
-function surplusIn(totals: RunTotals): Told | undefined {
-  const { checked, all, load } = totals;
-  const over = checked.filter(({ isOver }) => isOver);
-  if (over.length === 0) return undefined;
-  const ifPartial = totals.allowing(linesFor(over, { kind: "partial" }));
-  const isPartial =
-    ifPartial.checked.every(({ isOver }) => !isOver) &&
-    isEmpty(ifPartial.agreed) === isEmpty(totals.agreed);
-  const remedy = load.some(({ isRetried }) => isRetried)
-    ? "Commit the request's key in the same transaction as its effects, and reply to a retry from that record."
-    : "Work that a crash interrupts is repeated, so make it idempotent: give its effect a unique key, or commit it together with its mark as done.";
-  return {
-    check: "duplicates",
-    title: `Writes are stored more than once: ${describeAmounts(checked, all)}`,
-    remedy: isPartial ? `${remedy} ${AMBIGUOUS}` : remedy,
-    wrong: over,
-    shown: checked,
-    allowance: { kind: isPartial ? "partial" : "duplicates" },
-  };
-}
-
-function linesFor(
-  findings: readonly Finding[],
-  allowance: Told["allowance"],
-): readonly TotalAllowance[] {
-  return findings.map(({ total }) => ({ ...allowance, name: total.name }));
-}
-
-function storyOf(told: Told, totals: RunTotals, reads: readonly ReadDescription[]): Story {
-  const { check, title, remedy, wrong, shown, allowance } = told;
-  const { acknowledged, sent } = totals;
-  const having = (some: readonly Finding[]): readonly ReadDescription[] =>
-    reads.filter(({ name }) => some.some(({ total }) => total.read === name));
-  const [place, otherPlace] = having(wrong);
-  const above = otherPlace === undefined ? `${place?.name} (${place?.at})` : "the write";
-  const time = allowance.lossMs === undefined ? [] : [formatDuration(allowance.lossMs)];
-  const names = new Set(wrong.map(({ total }) => typedName(total.name)));
-  const line = ["# @allow", allowance.kind, ...time, ...names].join(" ");
-  return {
-    check,
-    title,
-    at: place?.at ?? "",
-    sent: [],
-    timing: `Of ${counted(sent, "write")} sent, ${grouped(acknowledged)} were acknowledged.`,
-    reads: having(shown).map((read) => readOf(read, shown, wrong, totals)),
-    remedy,
-    ...(place && { allow: { line, above: [above] } }),
-    otherCount: 0,
-    others: [],
-    log: [],
-  };
-}
-
-function readOf(
-  { name, at, notes }: ReadDescription,
-  shown: readonly Finding[],
-  wrong: readonly Finding[],
-  { all }: RunTotals,
-): StoryRead {
-  const own = shown.filter(({ total }) => total.read === name).map(({ total }) => total);
-  const growths = own.map((total) => `${labelOf(total, all)} ${signed(total.run?.growth ?? 0)}`);
-  return {
-    name,
-    at,
-    request: notes.example?.request ?? "",
-    reply: growths.join(", "),
-    finding: "growth in the run",
-    isWhole: wrong.every(({ total }) => total.read !== name),
-    differences: [`Each write without a fault: ${describeSteps(own, all)}.`],
-  };
+  return [...kinds.values()].flatMap((own): Story | [] => {
+    const [first] = own;
+    if (first === undefined) return [];
+    const { name, at } = first.table.read;
+    const allowance = allowances.get(first);
+    const time = allowance?.lossMs === undefined ? [] : [formatDuration(allowance.lossMs)];
+    const names = [...new Set(own.map(({ total }) => total.name + (total.column ?? "")))];
+    const line = ["# @allow", allowance?.kind, ...time, ...names.map(typedName)].join(" ");
+    const touched = own.map((it) => it.table).filter(({ isTouched }) => isTouched);
+    const read: StoryRead = {
+      name,
+      at,
+      request: "",
+      reply: "",
+      finding: "totals",
+      isWhole: false,
+      differences: [
+        ...own.map((it) => `${describeFinding(it, recorded)}.`),
+        ...(touched.length > 0
+          ? [`Each write without a fault: ${describeSteps([...new Set(touched)], recorded)}.`]
+          : []),
+      ],
+    };
+    const isOfWrites = own.some(({ writes }) => writes !== 0) || first.check !== "durability";
+    const above = `${name} (${at})`;
+    return {
+      check: first.check,
+      title: `${isOfWrites ? TITLES[first.check] : "The store has changed"}: ${listed([...new Set(own.map(({ total }) => labelOf(total)))])}`,
+      at,
+      sent: [],
+      timing: `Of ${counted(acknowledged + interrupted, "write")} sent, ${grouped(acknowledged)} were acknowledged.`,
+      reads: [read],
+      remedy: remedyFor(own, totals, table, files),
+      ...(allowance
+        ? { allow: { line, above: [above] } }
+        : { ignore: [{ lines: ignoreLinesOf(names), above }] }),
+      otherCount: 0,
+      others: [],
+      log: [],
+    };
+  });
 }

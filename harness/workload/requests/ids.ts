@@ -40,6 +40,11 @@ export function withIdMasked(text: string, id: number): string {
   return text.replace(NUMBER, (number) => (Number(number) === id ? ID_MASK : number));
 }
 
+/** An error's times and request numbers are no part of its words. */
+export function withNumbersMasked(text: string): string {
+  return text.replace(/[\da-f-]{8,}|\d+/gi, "0");
+}
+
 /** The text with every id of this process masked. */
 export function withIdsMasked(text: string): string {
   if (!/\d{10}/.test(text)) return text;

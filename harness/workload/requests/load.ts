@@ -7,7 +7,7 @@
  * of the reads.
  */
 import type { Micros } from "../../record/types.ts";
-import type { Clock, Endpoint } from "../../rig/connection.ts";
+import { type Clock, type Endpoint, TIMEOUT_MS } from "../../rig/connection.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
@@ -21,6 +21,7 @@ import type { WithCopy } from "./read-back/capacity.ts";
 import { quoteExamples } from "./read-back/examples.ts";
 import { ReadBack } from "./read-back/final-reads.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
+import { OwnWrites } from "./read-back/own-writes.ts";
 import { recordOf, recordReadBack } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
 import { Suspects } from "./read-back/suspects.ts";
@@ -35,10 +36,14 @@ import type { Write } from "./sending/write.ts";
 import { Writer } from "./sending/writer.ts";
 import type { RequestFile } from "./syntax/file.ts";
 import type { Read } from "./syntax/request.ts";
-import { asLoadWrite, COUNT_TIMEOUT_MS, LoadTotals } from "./totals/load-totals.ts";
+import { LoadTotals } from "./totals/load-totals.ts";
 
 /** Each write stores something, so it costs more than a request to a plain URL. */
 export const PERIOD_MS = 20;
+/** A count of a large database may take long, and far longer under an emulator. */
+const COUNT_TIMEOUT_MS = 120_000;
+/** Between two writes, a count that takes this many times as long as before the load has hung. */
+const HUNG_FACTOR = 4;
 /** Bounds the memory of a load that only writes. */
 const UNREAD_MAX = 10_000;
 
@@ -82,7 +87,8 @@ export class RequestLoad {
   readonly #givenDrainMs: number | undefined;
   readonly #drainMs: number;
   readonly #writer: Writer;
-  readonly #totals: LoadTotals;
+  readonly #own: OwnWrites;
+  #totals: LoadTotals | undefined;
   readonly #watches = new Map<Read, ListingWatch>();
   readonly #senders: HttpSender[] = [];
   readonly #aimedIds = new Set<number>();
@@ -94,7 +100,6 @@ export class RequestLoad {
   /** Ends when no fresh copy of the system is running. */
   #copying: Promise<unknown> = Promise.resolve();
   #readyMs = 0;
-  #provedAtMs = 0;
   #isClosed = false;
 
   constructor(file: RequestFile, setting: RequestSetting) {
@@ -112,8 +117,7 @@ export class RequestLoad {
     this.#givenDrainMs = given === undefined ? undefined : Number(given);
     this.#drainMs = this.#givenDrainMs ?? DRAIN_MS;
     this.#reader = this.#readerOf(this.#known.application, target);
-    const counting = this.#readerOf(this.#known.application, target, COUNT_TIMEOUT_MS);
-    this.#totals = new LoadTotals(this.#reader, counting);
+    this.#own = new OwnWrites(this.#reader);
     this.#writer = new Writer({
       reader: this.#reader,
       clock,
@@ -124,6 +128,7 @@ export class RequestLoad {
       onFailed: () => this.#suspects?.onFailed(),
       onAcknowledged: () => {
         this.#suspects?.onAcknowledged();
+        void this.#own.readFloors(this.#writer.acknowledged);
         // Under an emulator, a read must not add to the writes that wait.
         if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();
@@ -161,18 +166,20 @@ export class RequestLoad {
     const reader =
       warmsEmulator === true ? this.#readerOf(known.application, target, readyMs) : this.#reader;
     const isNew = !known.isProven && earlierSetup?.lessons === undefined;
+    const writesBefore = known.application.ledger.writes.size;
     try {
-      if (isNew) await prove(reader, readyMs, () => this.#totals.learn(), onProgress);
-      else await (known.isProven ? firstWrite : confirm)(reader, readyMs, onProgress);
+      if (isNew) await prove(reader, readyMs, onProgress);
+      const first = isNew
+        ? null
+        : await (known.isProven ? firstWrite : confirm)(reader, readyMs, onProgress);
       known.isProven = true;
-      await this.#totals.start();
+      await this.#own.hold(first === null ? [] : [first]);
+      this.#totals = await LoadTotals.begin(this.#reader, writesBefore);
     } catch (error: unknown) {
       if (!this.#isClosed) throw error;
     }
     this.#renewalsBefore = known.application.renewals;
-    this.#provedAtMs = reader.now();
-    const latest = this.#readsBy("latest").map((read) => new Inquiry(this.#reader, read));
-    if (latest.length > 0) this.#writer.turns = new Turns(this.#reader, latest, this.#writer);
+    if (this.turnMs !== undefined) this.#writer.turns = this.#turns();
     // An emulated VM has no time to spare for more reads.
     if (onProgress !== undefined && warmsEmulator !== true)
       this.#suspects = new Suspects(this.#reader, this.#writer, onProgress);
@@ -185,15 +192,29 @@ export class RequestLoad {
     }
   }
 
+  #turns(): Turns {
+    const reader = this.#reader;
+    const latest = this.#readsBy("latest").map((read) => new Inquiry(reader, read));
+    const totals = reader.application.lessons.readsOutages ? this.#totals : undefined;
+    if (totals === undefined) return new Turns(reader, latest, this.#writer);
+    const timeoutMs = Math.max(
+      this.#setting.timeoutMs ?? TIMEOUT_MS,
+      HUNG_FACTOR * totals.start.tookMs,
+    );
+    const { via } = this.#readerOf(reader.application, this.#setting.target, Math.ceil(timeoutMs));
+    return new Turns(reader, latest, this.#writer, (hasFailed) => totals.readIfDue(via, hasFailed));
+  }
+
   /** Call it when the baseline begins, and when the faults do. */
   phase(name: "calm" | "fault"): void {
     this.#suspects?.phase(name);
-    if (name === "fault") this.#writer.beginFaults();
+    if (name !== "fault") return;
+    this.#writer.beginFaults();
+    this.#own.beginFaults();
   }
 
   /** The probe's next operation. */
   choose(): Choice {
-    this.#totals.noteLoad();
     return this.#reader.application.file.reads.length === 0 ? PING : this.#choiceOf(nextId());
   }
 
@@ -259,41 +280,32 @@ export class RequestLoad {
   ): Promise<void> {
     const { application } = this.#reader;
     if (application.file.reads.length === 0) return;
-    const loadMs = this.#reader.now() - this.#provedAtMs;
+    this.#own.beginFaults();
     const writer = this.#writer;
     await writer.outlastLocks(onProgress);
     await writer.turns?.finish();
     const lastFaultMs = lastFaultAt / 1_000;
-    const times = { drainMs: this.#drainMs, readyMs: this.#readyMs, lastFaultMs, loadMs };
+    const times = { drainMs: this.#drainMs, readyMs: this.#readyMs, lastFaultMs };
     const readBack = new ReadBack({
       ...times,
       reader: this.#reader,
       writer,
+      own: this.#own,
+      totals: this.#totals,
       isDrainGiven: this.#givenDrainMs !== undefined,
       renewalsBefore: this.#renewalsBefore,
       watches: this.#watches,
       withCopy: this.#withCopy,
       onProgress,
     });
-    const totals = this.#totals.finalOf({
-      ...times,
-      beforeFaults: writer.beforeFaults,
-      load: () => writer.sent.map((write) => asLoadWrite(write, readBack)),
-      onProgress,
-      onWait: (leftMs, what) => readBack.reportWait(leftMs, what),
-    });
     const { renewals } = application;
-    await totals?.begin();
     await readBack.run();
-    await totals?.settle();
+    const totals = this.#totals && { totals: this.#totals.recorded };
     const exchanges = await quoteExamples(readBack, this.#reader, writer, this.#aimedIds);
-    const retriedToEnd = readBack.retriedToEnd.map(({ id }) => `${id}`);
-    const ofReads = recordOf(readBack, writer, { exchanges, retriedToEnd });
+    const recorded = { ...recordOf(readBack, writer, this.#reader), ...totals, exchanges };
     writer.close();
-    // These write too, so they come after the reads.
+    // This writes too, so it comes after the reads.
     const hasEndedLogin = await this.#hasEndedLogin(renewals);
-    await totals?.control();
-    const recorded = { ...ofReads, ...(totals && { totals: totals.recorded }) };
     if (!this.#isClosed)
       recordReadBack(slot, { readBack: recorded, ...(hasEndedLogin && { hasEndedLogin }) });
   }
@@ -328,10 +340,12 @@ export class RequestLoad {
     const { redact = String } = target.deployment ?? {};
     const isClosed = (): boolean => this.#isClosed;
     const via = new HttpSender(target, ownTimeoutMs ?? Math.max(timeoutMs, READ_TIMEOUT_MS));
-    this.#senders.push(via);
+    const countVia = new HttpSender(target, Math.max(ownTimeoutMs ?? 0, COUNT_TIMEOUT_MS));
+    this.#senders.push(via, countVia);
     return {
       application,
       via,
+      countVia,
       isEmulated: this.#setting.warmsEmulator === true,
       // A `drainMs` set by the user may mean a slow pipeline, so it also applies without a fault.
       lagMs: this.#givenDrainMs ?? LAG_MS,

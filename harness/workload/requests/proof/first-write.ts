@@ -4,7 +4,7 @@ import { REACH_HINT, UNREACHED } from "../../reach.ts";
 import { nextId } from "../ids.ts";
 import { lacking } from "../sending/application.ts";
 import type { Exchange } from "../sending/exchange.ts";
-import { cleaned, clipped } from "../sending/quotes.ts";
+import { cleaned, clipped, outputOf } from "../sending/quotes.ts";
 import { RETRY_MS, type Reader } from "../sending/reader.ts";
 import { isSuccess } from "../syntax/expectations.ts";
 import { refusal } from "./transcript.ts";
@@ -86,7 +86,7 @@ async function untilServed(
     }
     if (reader.now() - began > REFUSED_FOR_MS && !reportedStatuses.has(reply?.status)) {
       reportedStatuses.add(reply?.status);
-      const said = reply?.exitStatus ? `: ${clipped(cleaned(reply.body, reader))}` : "";
+      const said = reply?.exitStatus ? `: ${clipped(cleaned(outputOf(done), reader))}` : "";
       const why = `${request.at}: the ${noun} failed (${reader.hideSecrets(failure.error)}${said})`;
       onProgress?.(`${why}; retrying for up to ${readyMs / 1_000} s`);
     }

@@ -2,10 +2,10 @@
 import type { ReadAnswer } from "../../../record/request-details.ts";
 import { awaitShown, type Wait } from "../sending/drain.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
-import { quote } from "../sending/quotes.ts";
 import { writeSome } from "../sending/reader.ts";
+import { quietMsOf } from "../sending/rest.ts";
 import type { Write } from "../sending/write.ts";
-import { OLDEST } from "./whole-writes.ts";
+import { FIRST_BATCH } from "./whole-writes.ts";
 
 /** @param first every read has found it */
 export async function learnOverwrites({ reader, inquiries }: Wait, first: Write): Promise<void> {
@@ -26,7 +26,9 @@ export async function learnOverwrites({ reader, inquiries }: Wait, first: Write)
 async function learnReplies({ reader, inquiries }: Wait): Promise<void> {
   const whole = new Map<Inquiry, ReadAnswer[]>(inquiries.map((inquiry) => [inquiry, []]));
   let turnMs = 0;
-  for (let turn = 0; turn < OLDEST; turn += 1) {
+  for (let turn = 0; turn < FIRST_BATCH; turn += 1) {
+    // A time in seconds must differ between the replies.
+    if (turn === 1) await reader.pause(quietMsOf(reader));
     const beganAtMs = reader.now();
     const written = await writeSome(reader, 1);
     for (const inquiry of inquiries) {
@@ -35,14 +37,12 @@ async function learnReplies({ reader, inquiries }: Wait): Promise<void> {
     }
     const lagging = inquiries.filter(({ habits }) => habits.isLagging);
     await awaitShown({ reader, inquiries: lagging }, written);
-    turnMs += (reader.now() - beganAtMs) / OLDEST;
+    turnMs += (reader.now() - beganAtMs) / FIRST_BATCH;
     for (const inquiry of inquiries) {
       const shown = written.filter((write) => inquiry.shows(write));
       whole.get(inquiry)?.push(...inquiry.answersFor(shown));
-      if (shown.length > 0 && inquiry.last)
-        inquiry.learn({}, { example: quote(inquiry.last, reader) });
     }
   }
-  for (const [inquiry, answers] of whole) inquiry.learn({ whole: answers });
+  for (const [inquiry, answers] of whole) inquiry.learnStage(-1, answers);
   reader.application.lessons.turnMs = turnMs;
 }

@@ -9,16 +9,15 @@ import {
   meets,
   mentionsIn,
   USUAL_STATUS,
+  wholeOf,
 } from "../../../check/requests/answers.ts";
-import { Comparison } from "../../../check/requests/comparison.ts";
-import type { ReadAnswer } from "../../../record/request-details.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { idsIn, nextId } from "../ids.ts";
+import { Readings } from "../read-back/readings.ts";
 import { lacking } from "../sending/application.ts";
 import { awaitShown, drain, type Wait } from "../sending/drain.ts";
 import type { Exchange } from "../sending/exchange.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
-import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
 import { allowLinesOf } from "../syntax/allowances.ts";
@@ -26,26 +25,21 @@ import { unmatchedRules } from "../syntax/expectations.ts";
 import { entriesOf, jsonOf } from "../syntax/json.ts";
 import { formTargetOf, locationsLike } from "../syntax/redirects.ts";
 import { numbersIn } from "../syntax/totals.ts";
+import { Counter } from "../totals/counter.ts";
+import { StepProof } from "../totals/learn-steps.ts";
 import { CORRECT, firstWrite, firstWriteToCluster, type Progress } from "./first-write.ts";
 import { learnOverwrites } from "./overwrites.ts";
-import { describePurposes, requirePurpose } from "./purpose.ts";
+import { describePurposes, learnTurns, requirePurpose } from "./purpose.ts";
 import { learnRefusals } from "./refusals.ts";
+import { requireSafeRetries } from "./retried.ts";
 import { refusal } from "./transcript.ts";
 import { learnWhole } from "./whole-writes.ts";
 
 /** A reply may also have a clock, so the refusal of a moving number offers a few paths. */
 const SUGGESTED_MAX = 3;
 
-/**
- * @param learnTotals it is called once the first writes have created what all writes share
- * @throws HarnessError as `firstWrite` does
- */
-export async function prove(
-  reader: Reader,
-  readyMs: number,
-  learnTotals: () => Promise<void>,
-  onProgress?: Progress,
-): Promise<void> {
+/** @throws HarnessError as `firstWrite` does */
+export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
   const { application } = reader;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
@@ -55,38 +49,49 @@ export async function prove(
   if (all.length === 0 || first === null) return;
   onSlowStep?.("testing that the reads find the writes");
   const cut = await sendCutWrite(reader);
-  await learnTotals();
+  const counter = new Counter(reader);
+  const steps = new StepProof(
+    reader,
+    counter,
+    all.filter(({ read }) => read.by === "rows"),
+  );
+  if (counter.reads.length > 0) application.lessons.totals = await steps.run();
   // In a queue, this write comes after the cut one. It also has to be the latest.
   const isLast = cut === undefined && application.lessons.totals === undefined;
   const later = isLast ? first : await firstWrite(reader, readyMs);
   if (later === null) return;
-  const asked = all.filter(({ read }) => read.by !== "total");
-  for (const inquiry of asked) inquiry.watch([later]);
+  const asked = all.filter(({ read }) => read.by !== "rows");
   await Promise.all(asked.map((inquiry) => learnUnwritten(inquiry, later)));
-  const found = await findWrite({ reader, inquiries: asked }, later, readyMs);
+  const found = await findWrite({ reader, inquiries: asked }, later, readyMs, cut);
   if (found === null) return;
   // The first write may have created the index or table, which changes the reply for an unknown id.
   const seeing = asked.filter((inquiry) => inquiry.shows(found));
   await Promise.all(seeing.map((inquiry) => learnUnwritten(inquiry, found)));
-  const write = await findWrite({ reader, inquiries: seeing }, found, readyMs);
+  const write = await findWrite({ reader, inquiries: seeing }, found, readyMs, cut);
   if (write === null) return;
-  for (const inquiry of all.filter((it) => !it.shows(write)))
+  for (const inquiry of asked.filter((it) => !it.shows(write)))
     inquiry.habits.description = {
       ...inquiry.description,
       by: statesInvariant(inquiry) ? "invariant" : "total",
     };
   application.lessons.repeatsId = idsIn(write.reply?.body ?? "").includes(write.id);
-  application.lessons.isDeferred = write.reply?.status === 202;
-  const tracing = (): Wait => ({ reader, inquiries: all.filter(isTracing) });
+  application.lessons.isDeferred ||= write.reply?.status === 202;
+  const tracing = (): Wait => ({ reader, inquiries: asked.filter(isTracing) });
   await learnOverwrites(tracing(), write);
   await learnRedirect(tracing(), write, readyMs);
   await learnWhole(tracing(), write);
-  if (cut !== undefined) await Promise.all(tracing().inquiries.map((it) => learnCut(it, cut)));
   await requireInvariants(reader, all);
-  for (const inquiry of all) await noteExample(reader, inquiry);
-  const comparisons = all.map(({ description }) => new Comparison(description));
-  for (const line of describePurposes(comparisons, application)) onProgress?.(line);
+  for (const inquiry of asked) await requirePaths(reader, inquiry);
+  const { comparisons } = new Readings(all);
   requirePurpose(reader, comparisons);
+  await requireSafeRetries({ reader, inquiries: all.filter(isTracing) });
+  learnTurns(application, comparisons, steps.writeMs);
+  // The other writes so far are checked too, if they look like those of the two rounds.
+  const rest = [...application.ledger.writes.values()]
+    .filter(({ progress }) => progress.acknowledged === application.file.writes.length)
+    .map(({ progress: _progress, ...whole }) => whole);
+  application.provenWrites = [...rest, ...application.provenWrites];
+  for (const line of describePurposes(comparisons, application)) onProgress?.(line);
 }
 
 /**
@@ -97,7 +102,7 @@ export async function confirm(
   reader: Reader,
   readyMs: number,
   onProgress?: Progress,
-): Promise<void> {
+): Promise<Write | null> {
   const { application, via, lagMs } = reader;
   onProgress?.("sending a write and its reads to the cold VM");
   // A refusal is a sign of a lost setup here, so it does not get the time of a start.
@@ -107,12 +112,13 @@ export async function confirm(
     await application.renewLogin(via);
     return firstWrite(reader, 0);
   });
-  if (first === null) return;
+  if (first === null) return null;
   const all = application.file.reads.map((read) => new Inquiry(reader, read));
-  const write = await findWrite({ reader, inquiries: all.filter(isTracing) }, first, readyMs);
+  const inquiries = all.filter((it) => isTracing(it) && it.read.by !== "rows");
+  const write = await findWrite({ reader, inquiries }, first, readyMs);
   application.provenWrites = write === null ? [] : [write];
-  await sendCutWrite(reader);
   await requireInvariants(reader, all);
+  return write;
 }
 
 export function isTracing({ description }: Inquiry): boolean {
@@ -124,20 +130,22 @@ export function statesInvariant({ read, description }: Inquiry): boolean {
   return read.ownParts.length === 0 && hasOwnRule(description);
 }
 
-async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
+/** @throws HarnessError BAD_REQUESTS for a line that has no effect */
+async function requirePaths(reader: Reader, inquiry: Inquiry): Promise<void> {
   const { read } = inquiry;
   const { by } = inquiry.description;
-  const [line] = by === "invariant" && !read.totals ? allowLinesOf(read.block) : [];
+  const allows = by === "invariant" && !read.totals ? allowLinesOf(read.block) : [];
+  const [line] = [...allows, ...(by === "invariant" || by === "total" ? read.ignoredNames : [])];
   if (line !== undefined)
     throw refusal(
       reader,
-      `${line.at}: ${read.name} states an invariant, which follows no single write`,
+      `${line.at}: ${read.name} ${by === "total" ? "has only totals, and" : "states an invariant, which"} follows no single write`,
       [],
-      "Remove the @allow.",
+      `Remove the ${allows.length > 0 ? "@allow" : "@ignore"}.`,
     );
   if (by === "total" || by === "latest") return;
   const write = isTracing(inquiry)
-    ? reader.application.provenWrites.find((it) => inquiry.shows(it))
+    ? reader.application.provenWrites.find((it) => !it.progress && inquiry.shows(it))
     : NO_WRITE;
   if (write === undefined) return;
   // A path may appear only when a worker has got to the write.
@@ -150,9 +158,6 @@ async function noteExample(reader: Reader, inquiry: Inquiry): Promise<void> {
     const hint = "Correct the path. For a value that must be missing, write == null.";
     throw refusal(reader, `${lacking(rule)} in this exchange`, [inquiry.last], hint);
   }
-  if (inquiry.last?.failure !== null) return;
-  const hasId = inquiry.answersFor([write]).some((answer) => mentionsIn(answer) > 0);
-  inquiry.learn({}, { example: quote(inquiry.last, reader, hasId ? write.id : undefined) });
 }
 
 /** Sends a write without its last request. Undefined unless it has several. */
@@ -163,38 +168,31 @@ async function sendCutWrite(reader: Reader): Promise<Write | undefined> {
   const cut = await application.submit(via, application.begin(nextId()), writes.length - 1);
   if (cut.failure !== null)
     throw refusal(reader, `${cut.request.at}: the write failed before any fault`, [cut], CORRECT);
-  application.cutWrite = cut;
   return cut;
 }
 
 async function learnUnwritten(inquiry: Inquiry, write: Write): Promise<void> {
   const unwritten = await inquiry.askUnwritten(write);
-  if (unwritten.length > 0) inquiry.learn({ unwritten });
-}
-
-/** Asks twice, since an error may have words that change. */
-async function learnCut(inquiry: Inquiry, write: Write): Promise<void> {
-  if (!inquiry.canAsk(write)) return;
-  const cut: ReadAnswer[] = [];
-  for (let reading = 0; reading < 2; reading += 1) {
-    await inquiry.ask([write]);
-    cut.push(...inquiry.answersFor([write]).filter(({ status }) => status !== null));
-  }
-  if (cut.length > 0) inquiry.learn({ cut });
+  if (unwritten.length > 0) inquiry.learnStage(0, unwritten);
 }
 
 /**
  * Returns a write that every read has found, or null if the load was closed. A worker that is still
  * starting may delay or drop the first write, so a second one decides.
  */
-async function findWrite(wait: Wait, first: Exchange, readyMs: number): Promise<Exchange | null> {
+async function findWrite(
+  wait: Wait,
+  first: Exchange,
+  readyMs: number,
+  cut?: Write,
+): Promise<Exchange | null> {
   const { reader, inquiries } = wait;
-  if ((await missesOf(wait, first)).length === 0) return first;
+  if ((await missesOf(wait, first, cut)).length === 0) return first;
   const before = new Map(inquiries.map((inquiry) => [inquiry, inquiry.last]));
   const second = await firstWrite(reader, readyMs);
   if (second === null) return null;
   await Promise.all(inquiries.map((inquiry) => learnUnwritten(inquiry, second)));
-  const [miss] = await missesOf(wait, second);
+  const [miss] = await missesOf(wait, second, cut);
   if (miss === undefined) return second;
   throw movingNumber(reader, miss, before.get(miss)) ?? notFound(reader, miss, second);
 }
@@ -206,15 +204,15 @@ function canList(reply: { readonly body: string }): boolean {
 }
 
 /** The reads that should find the write, and do not. */
-async function missesOf(wait: Wait, write: Write): Promise<readonly Inquiry[]> {
-  const { cutWrite, lessons } = wait.reader.application;
+async function missesOf(wait: Wait, write: Write, cutWrite?: Write): Promise<readonly Inquiry[]> {
+  const { lessons } = wait.reader.application;
   const mayBeInvariant = (inquiry: Inquiry): boolean =>
     (statesInvariant(inquiry) || inquiry.read.totals !== undefined) &&
-    inquiry.description.proof.whole.length === 0;
+    wholeOf(inquiry.description).length === 0;
   await drain(wait, (inquiry) => {
     // A deletion differs only from the write without its last request.
     const cut = cutWrite && inquiry.answers.get(cutWrite.id);
-    if (cut?.status) inquiry.learn({ cut: [cut] });
+    if (cut?.status) inquiry.learnStage(-2, [cut]);
     const { reply, failure } = inquiry.last ?? {};
     // Totals that move at once leave no reason to wait for a listing.
     const isPrompt = inquiry.read.totals !== undefined && lessons.totals?.lagMs === 0;
@@ -272,7 +270,7 @@ function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessErr
     answer !== undefined &&
     meets(answer) &&
     mentionsIn(answer) > 0 &&
-    description.proof.unwritten.length > 0
+    Boolean(description.proof.stages[0]?.length)
   ) {
     const why = `${read.at}: the read replies the same for an id that was never written`;
     const hint =

@@ -1,25 +1,26 @@
 /**
- * Learns how each read of a `.http` request file replies for whole writes, and which stages they
- * pass. A page that shows other writes too, as a listing does, must also hold a burst of them.
+ * Learns how each read of a `.http` request file replies at each stage of a write. A page that shows
+ * other writes too, as a listing does, must also hold a burst of them.
  */
 import { keepsEachWrite } from "../../../check/requests/answers.ts";
-import type { ReadAnswer } from "../../../record/request-details.ts";
 import type { HarnessError } from "../../../support/errors.ts";
 import { idsIn } from "../ids.ts";
 import { askAll, awaitShown, type Wait } from "../sending/drain.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
+import { awaitRest, quietMsOf } from "../sending/rest.ts";
 import type { Write } from "../sending/write.ts";
+import { type Answers, answersOf, learnRestless, learnStages, pathsBetween } from "./stages.ts";
 import { refusal } from "./transcript.ts";
 
 /** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
 export const BURST = 100;
 /** Under an emulator the burst ends after this long, and the read-back looks for the rest. */
 const EMULATED_BURST_MS = 3_000;
-/** Without a burst, the sample has as many writes as the load sends in this time, or `OLDEST`. */
+/** Without a burst, the second round has as many writes as the load sends in this time. */
 const SAMPLE_MS = 1_000;
-/** This many of the first writes are watched until the first fault. */
-export const OLDEST = 3;
+/** The first round has this many writes at each stage. They go one at a time. */
+export const FIRST_BATCH = 3;
 
 /**
  * @param first every read has found it
@@ -27,86 +28,100 @@ export const OLDEST = 3;
  */
 export async function learnWhole(wait: Wait, first: Write): Promise<void> {
   const { reader, inquiries } = wait;
-  const { application } = reader;
   if (inquiries.length === 0) return;
-  const beganAt = reader.now();
-  const sample = await writeSample(wait, first);
-  await askAll(inquiries, () => sample);
-  await awaitShown(wait, sample);
-  for (const inquiry of inquiries) await requireRoom(reader, inquiry, sample);
+  const old = [first, ...(await writeCut(reader)), ...(await writeShown(wait, FIRST_BATCH - 1, 1))];
+  const readings: Answers[] = [];
+  for (let reading = 0; reading < 3; reading += 1) readings.push(await read(wait, [first]));
+  for (const inquiry of inquiries) learnRestless(inquiry, readings, "every");
+  const early = await awaitStill(wait, old);
+  const young = [...(await writeCut(reader)), ...(await writeSample(wait))];
+  const whole = [...old, ...young].filter(({ progress }) => progress === undefined);
+  await awaitShown(wait, whole);
+  if (reader.application.lessons.isDeferred) await awaitStill(wait, young.slice(-FIRST_BATCH));
+  await read(wait, [...old, ...young]);
+  for (const inquiry of inquiries) await requireRoom(reader, inquiry, whole);
   const used = inquiries.filter(({ description }) => keepsEachWrite(description));
-  application.provenWrites = sample.filter((write) => used.every((it) => it.shows(write)));
-  application.provenAtMs = beganAt;
   for (const inquiry of used) {
     const { habits } = inquiry;
-    const shown = sample.filter((write) => inquiry.shows(write));
+    const shown = whole.filter((write) => inquiry.shows(write));
     habits.sharesAddresses = new Set(shown.map((it) => inquiry.addressOf(it))).size < shown.length;
     habits.namesOthers = namesOthers(inquiry);
-    await learnRestless(inquiry, shown.slice(0, 1));
-    await learnOldest(reader, inquiry);
   }
+  await learnStages({ reader, inquiries: used }, { old, young, early });
 }
 
-/** Reads the oldest writes again. Their replies are the last word on "whole" before the faults. */
-export async function learnOldest(reader: Reader, inquiry: Inquiry): Promise<void> {
-  const { provenWrites, provenAtMs } = reader.application;
-  const oldest = provenWrites.slice(0, OLDEST);
-  const watchedMs = reader.now() - provenAtMs;
-  await inquiry.ask(oldest);
-  keepOldest(inquiry, oldest, watchedMs);
+async function read({ inquiries }: Wait, writes: readonly Write[]): Promise<Answers> {
+  await askAll(inquiries, (inquiry) => inquiry.askable(writes));
+  return answersOf(inquiries, writes);
 }
 
-export function keepOldest(inquiry: Inquiry, oldest: readonly Write[], watchedMs: number): void {
-  const whole = inquiry.answersFor(oldest.filter((write) => inquiry.shows(write)));
-  if (whole.length > 0) inquiry.learn({ whole, young: inquiry.earlier }, { watchedMs });
-}
-
-/** A view counter or the time of the reply changes with each reading, and is no stage of a write. */
-async function learnRestless(inquiry: Inquiry, writes: readonly Write[]): Promise<void> {
-  const answers: ReadAnswer[] = [];
-  for (let reading = 0; reading < 3; reading += 1) {
-    await inquiry.ask(writes);
-    answers.push(...inquiry.answersFor(writes));
+/** What still changes at the time limit, such as a clock, is noted as restless. */
+async function awaitStill(wait: Wait, writes: readonly Write[]): Promise<Answers> {
+  const { reader, inquiries } = wait;
+  const keyOf = ({ read: { name } }: Inquiry, path: string): string => `${name}\n${path}`;
+  const known = inquiries.flatMap((it) =>
+    (it.description.notes.restless ?? []).map((path) => keyOf(it, path)),
+  );
+  const restless = new Set(known);
+  const { last, lagsMs } = await awaitRest(reader, quietMsOf(reader), {
+    read: () => read(wait, writes),
+    movedBetween: (before, after) =>
+      inquiries.flatMap((inquiry) =>
+        writes
+          .flatMap(({ id }) =>
+            pathsBetween(before.get(inquiry)?.get(id), after.get(inquiry)?.get(id)),
+          )
+          .map((path) => keyOf(inquiry, path)),
+      ),
+    restless,
+  });
+  reader.application.lessons.isDeferred ||= lagsMs.size > 0;
+  for (const inquiry of inquiries) {
+    const start = keyOf(inquiry, "");
+    const own = [...restless].filter((key) => key.startsWith(start));
+    inquiry.learn({}, { restless: own.map((key) => key.slice(start.length)) });
   }
-  const paths = [...new Set(answers.flatMap(({ values }) => values.map(({ path }) => path)))];
-  const changing = (measure: (values: ReadAnswer["values"]) => unknown): readonly string[] =>
-    paths.filter((path) => {
-      const [first, second, third] = answers.map(({ values }) =>
-        measure(values.filter((it) => it.path === path)),
-      );
-      return first !== second && second !== third;
-    });
-  const restless = changing((values) => JSON.stringify(values));
-  const growing = changing((values) => values.reduce((sum, { count }) => sum + count, 0));
-  inquiry.learn({}, { restless, growing });
+  return last;
+}
+
+/** Writes that end before their last request. */
+async function writeCut(reader: Reader): Promise<readonly Write[]> {
+  const writes: Write[] = [];
+  for (let stage = 1; stage < reader.application.file.writes.length; stage += 1)
+    writes.push(...(await writeSome(reader, FIRST_BATCH, undefined, stage)));
+  return writes;
+}
+
+/** It waits after each few, which leaves no backlog with a slow worker. */
+async function writeShown(wait: Wait, count: number, together: number): Promise<readonly Write[]> {
+  const { reader, inquiries } = wait;
+  const untilMs = reader.now() + (together === 1 ? Number.POSITIVE_INFINITY : SAMPLE_MS);
+  const writes: Write[] = [];
+  while (writes.length < count && reader.now() < untilMs) {
+    const size = Math.min(together, count - writes.length);
+    const some = await (size === 1 ? writeSome(reader, 1) : writeTogether(reader, size));
+    const isShown = (): boolean =>
+      inquiries.every((inquiry) => some.every((it) => inquiry.shows(it)));
+    writes.push(...some);
+    await read(wait, some);
+    reader.application.lessons.isDeferred ||= !isShown();
+    await awaitShown(wait, some);
+    if (some.length === 0 || !isShown()) break;
+  }
+  return writes;
 }
 
 function namesOthers({ read, last }: Inquiry): boolean {
   return read.by === "listing" || idsIn(last?.reply?.body ?? "").some((id) => id !== last?.id);
 }
 
-/** The first writes go one at a time, and the others together, as under load. */
-async function writeSample(wait: Wait, first: Write): Promise<readonly Write[]> {
+/** The second round goes several writes at a time, as under load. */
+function writeSample(wait: Wait): Promise<readonly Write[]> {
   const { reader, inquiries } = wait;
-  const writes = [first];
-  const isEmulated = reader.isEmulated === true;
-  const size = Math.max(OLDEST, Math.min(BURST, (reader.rate * SAMPLE_MS) / 1_000));
-  const sampledAt = reader.now() + SAMPLE_MS;
-  const wanted = (): number => (reader.now() < sampledAt && !isEmulated ? size : OLDEST);
-  while (writes.length < wanted() && (writes.length < OLDEST || !inquiries.some(namesOthers))) {
-    const count = writes.length < OLDEST ? 1 : Math.min(IN_FLIGHT, Math.ceil(size - writes.length));
-    const { acknowledged } = await writeTogether(reader, count);
-    writes.push(...acknowledged);
-    for (const inquiry of inquiries) inquiry.watch(acknowledged);
-    // This wait leaves no backlog with a slow worker.
-    await awaitShown(wait, acknowledged);
-    const isShown = inquiries.every((inquiry) => acknowledged.every((it) => inquiry.shows(it)));
-    if (acknowledged.length === 0 || !isShown) break;
-  }
-  if (!inquiries.some(namesOthers)) return writes;
-  const endsAt = isEmulated ? reader.now() + EMULATED_BURST_MS : Number.POSITIVE_INFINITY;
-  const { acknowledged } = await writeTogether(reader, BURST + 1 - writes.length, endsAt);
-  return [...writes, ...acknowledged];
+  const endsAtMs = reader.isEmulated ? reader.now() + EMULATED_BURST_MS : undefined;
+  if (inquiries.some(namesOthers)) return writeTogether(reader, BURST + 1 - FIRST_BATCH, endsAtMs);
+  const size = reader.isEmulated ? 1 : Math.ceil((reader.rate * SAMPLE_MS) / 1_000);
+  return writeShown(wait, Math.min(BURST, size), IN_FLIGHT);
 }
 
 /** A read that lists only some writes is no listing, but may have an invariant or totals. */

@@ -1,6 +1,6 @@
 /** Quotes the exchanges of a few writes that are not whole, for the story of a failure. */
 import { allowedLossMsOf } from "../../../check/requests/allowances.ts";
-import { mentionsIn } from "../../../check/requests/answers.ts";
+import { mentionsIn, wholeOf } from "../../../check/requests/answers.ts";
 import { patternOf } from "../../../check/requests/readings.ts";
 import { partitionPoint } from "../../../check/shared/stats.ts";
 import type { RecordedReadBack } from "../../../record/request-details.ts";
@@ -9,13 +9,21 @@ import { quote } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
-import type { ReadBack } from "./final-reads.ts";
+import { isAccepted, type ReadBack } from "./final-reads.ts";
 
 type Examples = RecordedReadBack["exchanges"];
 
 /** These bound the record, however many writes are wrong. */
 const OF_A_KIND = 3;
 const EXAMPLES_MAX = 30;
+
+/** An acknowledgement breaks no rule, so only its status is kept. */
+function sentOf({ log = [] }: Write, reader: Reader): readonly QuotedExchange[] {
+  return log.map((it) => ({
+    ...quote(it, reader),
+    ...(!it.failure && { reply: `${it.reply?.status}` }),
+  }));
+}
 
 /**
  * The first writes of each kind. Each is read once more for its quote.
@@ -36,6 +44,7 @@ export async function quoteExamples(
   // An `@allow` may accept the younger ones.
   const order = (left: Write, right: Write): number =>
     Number(aimedIds.has(right.id)) - Number(aimedIds.has(left.id)) ||
+    Number(writer.has(right.id)) - Number(writer.has(left.id)) ||
     (allowsLoss && ageOf(right) - ageOf(left)) ||
     left.id - right.id;
   for (const write of done.unsettled().toSorted(order)) {
@@ -43,15 +52,18 @@ export async function quoteExamples(
       aimedIds.has(write.id),
       write.isOpen,
       write.isRetried,
-      patternOf(done.readingsOf(write)),
+      patternOf(done.readings.of(write)),
     ].join();
     byKind.set(kind, [...(byKind.get(kind) ?? []), write].slice(0, OF_A_KIND));
   }
   const examples: Record<string, Examples[string]> = {};
   for (const write of [...byKind.values()].flat().slice(0, EXAMPLES_MAX)) {
     const reads: QuotedExchange[] = [];
-    for (const inquiry of done.inquiries.filter((it) => done.askedOf(it, [write]).length > 0)) {
-      const hasId = inquiry.description.proof.whole.some((answer) => mentionsIn(answer) > 0);
+    const wrong = done.readings.of(write).filter((it) => !isAccepted(it) && it.read.by !== "rows");
+    for (const inquiry of done.inquiries.filter((it) =>
+      wrong.some(({ read }) => read.name === it.read.name),
+    )) {
+      const hasId = wholeOf(inquiry.description).some((answer) => mentionsIn(answer) > 0);
       const before = inquiry.answers.get(write.id);
       // A read without a reply would only time out again.
       if (reader.isClosed() || !before?.status) continue;
@@ -61,10 +73,10 @@ export async function quoteExamples(
       if (inquiry.last?.reply)
         reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
     }
-    examples[write.id] = { sent: (write.log ?? []).map((it) => quote(it, reader)), reads };
+    examples[write.id] = { sent: sentOf(write, reader), reads };
   }
   for (const [id, reads] of writer.turns?.quotes ?? []) {
-    const sent = (writer.writeOf(id).log ?? []).map((it) => quote(it, reader));
+    const sent = sentOf(writer.writeOf(id), reader);
     examples[id] = { sent, reads: [...reads, ...(examples[id]?.reads ?? [])] };
   }
   return examples;

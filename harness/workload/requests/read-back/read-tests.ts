@@ -10,7 +10,7 @@ import type { Write } from "../sending/write.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Trial, tryOnCopy } from "./capacity.ts";
 import type { ListingWatch } from "./listing-watch.ts";
-import type { References } from "./references.ts";
+import type { OwnWrites } from "./own-writes.ts";
 
 export interface TestSetting extends Trial {
   readonly reader: Reader;
@@ -23,16 +23,17 @@ export interface TestSetting extends Trial {
 const NO_REPLY: ReadAnswer = { status: null, holds: [], values: [] };
 
 export class ReadTests {
+  readonly newWrites: Write[] = [];
   readonly #inquiries: readonly Inquiry[];
-  readonly #references: References;
+  readonly #own: OwnWrites;
   readonly #setting: TestSetting;
   readonly #notes = new Map<Inquiry, ReadNotes>();
   readonly #afterLogin = new Map<Inquiry, ReadAnswer>();
   #newWrite: Write | undefined;
 
-  constructor(inquiries: readonly Inquiry[], references: References, setting: TestSetting) {
+  constructor(inquiries: readonly Inquiry[], own: OwnWrites, setting: TestSetting) {
     this.#inquiries = inquiries;
-    this.#references = references;
+    this.#own = own;
     this.#setting = setting;
   }
 
@@ -42,7 +43,9 @@ export class ReadTests {
   } {
     const { listing, hasDisplaced, description, last } = inquiry;
     const atRest = statesInvariant(inquiry) ? inquiry.answersFor([NO_WRITE]) : [];
-    const written = this.#newWrite === undefined ? [] : [this.#newWrite];
+    const newest =
+      description.by === "rows" && this.#newWrite ? this.#own.fresh[0] : this.#newWrite;
+    const written = newest === undefined ? [] : [newest];
     const asksForNew = isTracing(inquiry) || description.by === "latest";
     // Any other read only records that there was a new write.
     const newWrite = asksForNew
@@ -60,18 +63,20 @@ export class ReadTests {
   }
 
   /**
-   * @param isNeeded sends one more write. Otherwise the last reference stands for it
+   * @param isNeeded sends one more write. Otherwise the first new write stands for it
    * @param pending the writes that are not settled
    */
   async run(isNeeded: boolean, pending: Pending): Promise<void> {
-    const tracing = this.#inquiries.filter(isTracing);
+    // The rows of a `COUNT` must stay those of the last reading of the totals.
+    const asked = this.#inquiries.filter(({ read }) => read.by !== "rows");
+    const tracing = asked.filter(isTracing);
     const latest = this.#inquiries.filter(({ description }) => description.by === "latest");
-    this.#newWrite = this.#references.firstWrite;
+    this.#newWrite = this.#own.fresh[0];
     if (!isNeeded && latest.length === 0) return;
     const first = await this.#writeNew([...tracing, ...latest]);
     // An application that drops a few writes has not stalled.
     const isDropped = (inquiry: Inquiry): boolean =>
-      first !== undefined && !inquiry.shows(first) && this.#references.isShownBy(inquiry);
+      first !== undefined && !inquiry.shows(first) && this.#own.isShownBy(inquiry);
     const newWrite = tracing.some(isDropped)
       ? await this.#writeNew([...tracing, ...latest])
       : first;
@@ -79,7 +84,7 @@ export class ReadTests {
     if (newWrite === undefined) return;
     const failed: Pending = (inquiry) =>
       pending(inquiry).filter(({ id }) => inquiry.answers.get(id)?.holds[0] !== true);
-    await askAll(this.#inquiries, failed);
+    await askAll(asked, failed);
     // A limit on the rate of reads would now refuse this one too.
     await askAll(tracing, (inquiry) => (failed(inquiry).length > 0 ? [newWrite] : []));
     const missing = tracing.filter((inquiry) => pending(inquiry).length > 0);
@@ -98,7 +103,7 @@ export class ReadTests {
   async #writeNew(inquiries: readonly Inquiry[]): Promise<Write | undefined> {
     const { reader } = this.#setting;
     const writes = await writeSome(reader, 1, reader.now() + reader.lagMs);
-    this.#references.newWrites.push(...writes);
+    this.newWrites.push(...writes);
     await awaitShown({ reader, inquiries }, writes);
     return writes[0];
   }

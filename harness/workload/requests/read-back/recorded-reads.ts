@@ -1,5 +1,7 @@
-/** Puts the answers of a request file's final reads into the history, as one operation. */
-import { VARYING } from "../../../check/requests/answers.ts";
+/** Puts the answers of a request file's final reads into the history, without the user's other data. */
+import { CONTAINER, isServed, VARYING } from "../../../check/requests/answers.ts";
+import { Comparison } from "../../../check/requests/comparison.ts";
+import { stepOfTable } from "../../../check/requests/tables.ts";
 import { countsOf } from "../../../check/shared/stats.ts";
 import { mapAnswers, packReads } from "../../../record/packed-reads.ts";
 import type {
@@ -13,6 +15,8 @@ import type { SystemSession } from "../../../rig/connection.ts";
 import { readBack } from "../../history/choice.ts";
 import type { Slot } from "../../history/recorder.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
+import { lineOf } from "../sending/quotes.ts";
+import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
 import type { ReadBack } from "./final-reads.ts";
@@ -20,14 +24,43 @@ import type { ReadBack } from "./final-reads.ts";
 export function recordOf(
   done: ReadBack,
   writer: Writer,
-  besides: Pick<RecordedReadBack, "exchanges" | "retriedToEnd">,
-): RecordedReadBack {
+  reader: Reader,
+): Omit<RecordedReadBack, "exchanges" | "totals"> {
+  const readings = done.writes.flatMap((write) => done.readings.of(write));
   const reads = done.inquiries.map((inquiry) => {
-    const read = { ...done.describe(inquiry), answers: answersOf(done, inquiry) };
-    return withoutOwnValues(withTurns(read, writer));
+    const sightings = writer.turns?.sightingsOf(inquiry.read);
+    const read = {
+      ...done.describe(inquiry),
+      answers: answersOf(done, inquiry),
+      ...(sightings && { sightings }),
+    };
+    const latest = sightings && new Comparison(read);
+    const differing = readings
+      .filter((it) => (it.read.source ?? it.read).name === read.name)
+      .flatMap(({ damage, read: { table } }) =>
+        damage.map(({ path }) =>
+          table === undefined ? path : stepOfTable(table) + path.slice("$[*]".length),
+        ),
+      )
+      .concat(
+        sightings?.flatMap(
+          ({ answer }) => latest?.findingOf(answer).damage.map(({ path }) => path) ?? [],
+        ) ?? [],
+      );
+    return withoutTexts(withoutOwnValues(read), new Set(differing));
   });
-  const refusals = done.refusals.map(({ id }) => String(id));
-  return { ...packReads(reads), refusals, readAt: Math.floor(1_000 * done.readAtMs), ...besides };
+  const { writes } = reader.application.file;
+  return {
+    ...packReads(reads),
+    write: writes.map((request) => ({ request: lineOf(request, reader), at: request.at })),
+    ownWrites: done.ownWrites.map((write) => ({
+      id: `${write.id}`,
+      ...done.progressOf(write),
+      at: Math.floor(1_000 * (write.atMs ?? done.readAtMs)),
+    })),
+    retriedToEnd: writer.retriedToEnd.map(({ id }) => `${id}`),
+    readAt: Math.floor(1_000 * done.readAtMs),
+  };
 }
 
 export function recordReadBack(slot: Slot, details: RequestDetails): void {
@@ -37,23 +70,13 @@ export function recordReadBack(slot: Slot, details: RequestDetails): void {
   slot.start(readBack("read", "replies"), { isOpen: () => true, invoke, close }, close);
 }
 
-/** A read of an overwritten value has answered during the load. Its references are the early ones. */
-function withTurns(read: ReadDescription, writer: Writer): ReadDescription {
-  const inquiry = writer.turns?.inquiries.find((it) => it.read.name === read.name);
-  if (inquiry === undefined) return read;
-  const proven = [...read.proof.whole, ...(writer.turns?.baseline.get(inquiry) ?? [])];
-  const controls = { ...read.controls, proven, fresh: [], young: [] };
-  return { ...read, controls, answers: Object.fromEntries(inquiry.answers) };
-}
-
 function answersOf(done: ReadBack, inquiry: Inquiry): ReadDescription["answers"] {
   const { read, habits } = inquiry;
-  const { newWrites, refused } = done.references;
-  const asked = done.askedOf(inquiry, [...done.writes, ...refused]);
+  const asked = done.askedOf(inquiry);
   // An application that has lost a write may give its number to the next.
   const mayReuse = (read.by === "reply" || read.by === "step") && !habits.sharesAddresses;
   const hasAddress = (write: Write): boolean => mayReuse && inquiry.canAsk(write);
-  const addressed = [...asked, ...newWrites]
+  const addressed = [...asked, ...done.tests.newWrites]
     .filter(hasAddress)
     .sort((left, right) => left.id - right.id);
   const owners = new Map(addressed.map((write) => [inquiry.addressOf(write), write.id]));
@@ -67,36 +90,48 @@ function answersOf(done: ReadBack, inquiry: Inquiry): ReadDescription["answers"]
 }
 
 /**
- * Blanks the values that only one write has, at paths where that is usual, such as times and keys.
- * No comparison depends on them, and they would be most of the record.
+ * Blanks the values that only one write has, at paths that vary in the proof, such as keys. No
+ * comparison depends on them, and they would be most of the record.
  */
 function withoutOwnValues(read: ReadDescription): ReadDescription {
-  const { proof, controls, answers, notes } = read;
+  const { proof, notes } = read;
   const keyOf = ({ path, value }: ReplyValue): string => `${path}\n${value}`;
-  const references = [
-    ...controls.proven,
-    ...controls.fresh,
-    ...controls.unwritten,
-    ...proof.unwritten,
-  ];
-  const all = [...references, ...Object.values(answers)];
-  const owners = countsOf(all.flatMap(({ values }) => values.map(keyOf)));
-  const isOwn = (value: ReplyValue): boolean =>
-    (owners.get(keyOf(value)) ?? 0) <= 1 && value.value !== null && !isKept(value);
-  const varying = countsOf(
-    references.flatMap(({ values }) => [...new Set(values.filter(isOwn).map(({ path }) => path))]),
-  );
-  const isBlanked = (value: ReplyValue): boolean =>
-    isOwn(value) &&
-    ((varying.get(value.path) ?? 0) > 1 || notes.restless?.includes(value.path) === true);
-  const blanked = (answer: ReadAnswer): ReadAnswer => ({
+  const pathsIn = (references: readonly ReadAnswer[]): readonly string[] => {
+    const owners = countsOf(references.flatMap(({ values }) => values.map(keyOf)));
+    const own = references.flatMap(({ values }) => [
+      ...new Set(values.filter((it) => owners.get(keyOf(it)) === 1).map(({ path }) => path)),
+    ]);
+    return [...countsOf(own)].flatMap(([path, count]) =>
+      count === references.length && count > 1 ? path : [],
+    );
+  };
+  const varying = new Set([...proof.stages.slice(1).flatMap(pathsIn), ...(notes.restless ?? [])]);
+  const isBlanked = (it: ReplyValue): boolean => varying.has(it.path) && hasText(it);
+  return mapAnswers(read, (answer) => ({
     ...answer,
     values: answer.values.map((it) => (isBlanked(it) ? { ...it, value: VARYING } : it)),
-  });
-  return mapAnswers(read, blanked);
+  }));
 }
 
-/** A value that the write has sent is compared as it is. */
-function isKept({ value, sent }: ReplyValue): boolean {
-  return value !== null && sent?.includes(value) === true;
+/** Whether it is a text of the application's, and none that the write has sent. */
+function hasText({ value, sent }: ReplyValue): boolean {
+  return value !== null && value !== CONTAINER && value !== VARYING && !sent?.includes(value);
+}
+
+/** Numbers each distinct text, except at the paths where some write differs. */
+function withoutTexts(read: ReadDescription, differing: ReadonlySet<string>): ReadDescription {
+  const numbers = new Map<string | null, string>();
+  const numbered = (it: ReplyValue): ReplyValue => {
+    if (!hasText(it) || differing.has(it.path)) return it;
+    const value = numbers.get(it.value) ?? `#${numbers.size + 1}`;
+    numbers.set(it.value, value);
+    return { ...it, value };
+  };
+  const references = new Set([...read.proof.stages.flat(), ...read.controls.unwritten]);
+  return mapAnswers(read, (answer) => {
+    const { error: _error, found: _found, ...outline } = answer;
+    // The reply for an absent or a cut write may break an `@expect`, and yet be right.
+    const isUsual = references.has(answer) || (isServed(answer) && answer.isUndone);
+    return { ...(isUsual ? outline : answer), values: answer.values.map(numbered) };
+  });
 }

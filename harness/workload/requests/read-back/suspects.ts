@@ -1,26 +1,18 @@
 /**
  * Reads a few writes beside the load, to name a suspect right after the failover that caused it. A
- * suspect is provisional, since a queue may still deliver. Nothing here enters the history, except
- * that before the faults it keeps reading the oldest writes of the proof while they settle.
+ * suspect is provisional, since a queue may still deliver. Nothing here enters the history.
  */
 import { promisedOf } from "../../../check/requests/allowances.ts";
 import { isServed, meets } from "../../../check/requests/answers.ts";
-import { Comparison } from "../../../check/requests/comparison.ts";
-import {
-  fateOf,
-  isDoubled,
-  isMiss,
-  type Reading,
-  readingBy,
-} from "../../../check/requests/readings.ts";
+import { fateOf, isDoubled, isMiss, type Reading } from "../../../check/requests/readings.ts";
 import { describeParts } from "../../../check/requests/wording.ts";
 import type { Progress } from "../proof/first-write.ts";
 import { isTracing, statesInvariant } from "../proof/proof.ts";
-import { keepOldest, OLDEST } from "../proof/whole-writes.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
+import { Readings } from "./readings.ts";
 
 /** Of the last acknowledged writes before an outage, and of the first without an acknowledgement. */
 const CANDIDATES = 10;
@@ -48,9 +40,8 @@ export class Suspects {
     this.#writer = writer;
     this.#onProgress = onProgress;
     // A count of every table would hold up the load.
-    const reads = reader.application.file.reads.filter(({ by }) => by !== "total");
+    const reads = reader.application.file.reads.filter(({ by }) => by !== "rows");
     this.#inquiries = reads.map((read) => new Inquiry(reader, read));
-    for (const inquiry of this.#inquiries) inquiry.resume(this.#oldest);
   }
 
   phase(name: "calm" | "fault"): void {
@@ -88,25 +79,18 @@ export class Suspects {
   }
 
   async #readBaseline(): Promise<void> {
-    const watchedMs = this.#reader.now() - this.#reader.application.provenAtMs;
     this.#dueMs = this.#reader.now() + CONFIRM_MS;
-    for (const inquiry of this.#inquiries) {
-      const writes = isTracing(inquiry) ? this.#oldest : [];
-      await this.#ask(inquiry, statesInvariant(inquiry) ? [NO_WRITE, ...writes] : writes);
+    for (const inquiry of this.#inquiries.filter(statesInvariant)) {
+      await this.#ask(inquiry, [NO_WRITE]);
       if (this.#state !== "baseline") return;
       if (!inquiry.answersFor([NO_WRITE]).every(meets)) this.#restless.add(inquiry);
-      keepOldest(inquiry, writes, watchedMs);
     }
-  }
-
-  get #oldest(): readonly Write[] {
-    return this.#reader.application.provenWrites.slice(0, OLDEST);
   }
 
   async #readAfterOutage(): Promise<void> {
     const { acknowledged, open } = this.#writer;
     const end = this.#outageAt ?? 0;
-    const fresh = open.filter(({ id, isCut }) => id > this.#lastOpenId && !isCut);
+    const fresh = open.filter(({ id }) => id > this.#lastOpenId);
     this.#outageAt = undefined;
     this.#lastOpenId = open.at(-1)?.id ?? this.#lastOpenId;
     const retried = acknowledged
@@ -126,22 +110,14 @@ export class Suspects {
   async #findings(writes: readonly Write[]): Promise<ReadonlyMap<Write, string>> {
     const findings = new Map<Write, string>();
     const tracing = this.#inquiries.filter(isTracing);
+    const oldest = this.#reader.application.provenWrites.slice(0, 1);
     for (const inquiry of tracing)
-      await this.#ask(
-        inquiry,
-        [...this.#oldest.slice(0, 1), ...writes].filter((it) => inquiry.canAsk(it)),
-      );
-    const comparisons = tracing.map((inquiry) => {
-      const { description, answers } = inquiry;
-      const controls = { ...description.controls, proven: inquiry.answersFor(this.#oldest) };
-      return { answers, comparison: new Comparison({ ...description, controls }) };
-    });
-    for (const write of writes) {
-      const readings = comparisons.flatMap(({ answers, comparison }) => {
-        const answer = answers.get(write.id);
-        return answer ? readingBy(comparison, answer) : [];
-      });
-      const finding = describe(readings, !write.isOpen);
+      await this.#ask(inquiry, inquiry.askable([...oldest, ...writes]));
+    const readings = new Readings(tracing);
+    // If the oldest write has changed, slow work may be changing all.
+    const hasChanged = oldest.some((it) => readings.of(it).some(({ damage }) => damage.length > 0));
+    for (const write of hasChanged ? [] : writes) {
+      const finding = describe(readings.of(write), write);
       if (finding !== undefined) findings.set(write, `write ${write.id} ${finding}`);
     }
     for (const inquiry of this.#inquiries.filter(
@@ -162,10 +138,11 @@ export class Suspects {
 }
 
 /** Undefined for a write that may be right. */
-function describe(readings: readonly Reading[], isAcknowledged: boolean): string | undefined {
+function describe(readings: readonly Reading[], { progress }: Write): string | undefined {
   const surplus = readings.find((it) => isDoubled(it) && !it.read.allows?.duplicates);
   if (surplus !== undefined) return `is in "${surplus.read.name}" more than once`;
-  const fate = fateOf(readings, isAcknowledged);
+  const whole = readings[0]?.comparison.whole ?? { acknowledged: 1, sent: 1 };
+  const fate = fateOf(readings, progress ?? whole, whole.sent);
   if (!promisedOf(readings, 0).some(isMiss)) return undefined;
   if (fate === "lost") return "was acknowledged, and is missing";
   return fate === "half-done" ? `is ${describeParts(readings)}` : undefined;

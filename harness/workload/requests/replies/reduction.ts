@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { CONTAINER, ID_MASK, VARYING } from "../../../check/requests/answers.ts";
 import type { ReplyValue } from "../../../record/request-details.ts";
 import { HIDDEN } from "../../../support/secrets.ts";
+import { withNumbersMasked } from "../ids.ts";
 import { hideCredentials, isSecretAt } from "../syntax/credentials.ts";
 import type { Values } from "../syntax/variables.ts";
 import { type Found, foundInListing, foundOfWrite } from "./own-parts.ts";
@@ -14,6 +15,7 @@ import type { Part } from "./tree.ts";
 
 /** Further values at one path are counted together, unless the write has sent them. */
 const DISTINCT_MAX = 20;
+const SUM_DECIMALS = 6;
 const TEXT_MAX = 80;
 const DIGEST_LENGTH = 8;
 /** A reply may have megabytes. This much of a value is searched for credentials. */
@@ -24,8 +26,16 @@ export interface Subject {
   readonly id: number;
   /** The values that were generated for the write. */
   readonly drawn?: Values | undefined;
-  /** Further texts that differ from one write to the next, such as its key in an error. */
-  readonly keys?: readonly string[];
+  /** Given for an error: the keys that were asked for. It may repeat those, and have numbers. */
+  readonly keys?: readonly string[] | undefined;
+}
+
+/** Amounts may vary, and yet add up to the same. Empty unless the path has several. */
+function sumAt(path: string, texts: ReadonlyMap<Part["text"], number>): readonly ReplyValue[] {
+  const numbers = [...texts].filter(([text]) => /^-?\d+(\.\d+)?$/.test(text ?? ""));
+  if (numbers.reduce((all, [, count]) => all + count, 0) < 2) return [];
+  const sum = numbers.reduce((all, [text, count]) => all + Number(text) * count, 0);
+  return [{ path: `${path}.sum()`, value: `${Number(sum.toFixed(SUM_DECIMALS))}`, count: 1 }];
 }
 
 export class Reduction {
@@ -57,10 +67,12 @@ export class Reduction {
     return isSecretAt(path, text) ? HIDDEN : this.#show(this.#masked(path, text, subject));
   }
 
-  #masked(path: string, text: string, { id, drawn, keys = [] }: Subject): string {
+  #masked(path: string, text: string, { id, drawn, keys }: Subject): string {
     const masked = this.#sent.masked(path, text, id, drawn);
-    if (keys.length === 0) return masked;
-    return masked.replace(/[\w-]+/g, (word) => (keys.includes(word) ? "{{key}}" : word));
+    if (keys === undefined) return masked;
+    return withNumbersMasked(
+      masked.replace(/[\w-]+/g, (word) => (keys.includes(word) ? "{{key}}" : word)),
+    );
   }
 
   #valuesOf(found: Found, subject: Subject): readonly ReplyValue[] {
@@ -89,7 +101,7 @@ export class Reduction {
         .within(path, masked)
         .map((it) => (isSecret ? HIDDEN : this.#show(it)));
       // Any other value of an input may be a form's token.
-      if (path.endsWith("/@value") && ids === 0 && sent.length === 0) continue;
+      if (path.endsWith("/input/@value") && ids === 0 && sent.length === 0) continue;
       const traits = { path, ...(sent.length > 0 && { sent }) };
       if (values.length < DISTINCT_MAX || this.#sent.has(path, masked)) {
         const value = isSecret ? HIDDEN : this.#show(masked);
@@ -102,7 +114,8 @@ export class Reduction {
       rest.set(sent.join(), { ...traits, value: VARYING, ...sums });
     }
     values.push(...rest.values());
-    return values.sort((left, right) => ((left.value ?? "") < (right.value ?? "") ? -1 : 1));
+    values.sort((left, right) => ((left.value ?? "") < (right.value ?? "") ? -1 : 1));
+    return isSecretAt(path, "") ? values : [...values, ...sumAt(path, texts)];
   }
 
   /** Without secrets. A long text ends in its digest. */

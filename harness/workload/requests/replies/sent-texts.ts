@@ -5,6 +5,7 @@ import { nextId, withIdMasked } from "../ids.ts";
 import { entriesOf, parseJson, textOfValue } from "../syntax/json.ts";
 import type { Request } from "../syntax/request.ts";
 import { drawValues, type Part, render, renderBytes, type Values } from "../syntax/variables.ts";
+import { withTimesMasked } from "../times.ts";
 
 const RANDOM_MASK = "{{random}}";
 /** A shorter text may be a part of another by chance. */
@@ -101,7 +102,7 @@ export class SentTexts {
     if (isDrawn && this.#keysOfShort.has(plainKey(keyAt(path)))) return RANDOM_MASK;
     const values = this.#random.flatMap((part) => drawn?.get(part) ?? []);
     const plain = values.reduce((rest, value) => rest.replaceAll(value, RANDOM_MASK), text);
-    return withIdMasked(plain, id);
+    return withTimesMasked(withIdMasked(plain, id));
   }
 
   /** Whether the write has sent exactly this masked value. */

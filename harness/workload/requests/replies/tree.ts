@@ -1,6 +1,8 @@
-/** Reads a reply as a tree, whether it is JSON, HTML or text, and notes whose ids each part has. */
+/** Reads a reply as a tree, whether it is JSON, XML, HTML or text, and notes whose ids each part has. */
 import { Parser } from "htmlparser2";
+import { stepOfTable } from "../../../check/requests/tables.ts";
 import type { HttpReply } from "../../clients/http.ts";
+import type { Look, Row } from "../commands/look.ts";
 import { idsIn } from "../ids.ts";
 import { isSecretName } from "../syntax/credentials.ts";
 import { jsonOf, textOfValue } from "../syntax/json.ts";
@@ -49,7 +51,7 @@ function container(step: string, children: readonly Part[], isRow: boolean): Par
 }
 
 /** A `value` beside the `name` of a secret gets that name, so that it is hidden. */
-function stepOf(key: string, owner: object): string {
+export function stepOfKey(key: string, owner: object = {}): string {
   const name = key === "value" && "name" in owner ? String(owner.name) : "";
   const step = isSecretName(name) ? name : key;
   return /^[a-z_][\w-]*$/i.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`;
@@ -70,15 +72,15 @@ function ofJson(step: string, value: unknown, isRow: boolean, depth: number): re
   const fields = Object.entries(value);
   const children = fields.flatMap(([key, field]) => {
     if (fields.length <= FIELDS_MAX && idsOf(key).size === 0)
-      return ofJson(stepOf(key, value), field, false, depth + 1);
+      return ofJson(stepOfKey(key, value), field, false, depth + 1);
     const entry = [...leaves(".key", key, false), ...ofJson(".value", field, false, depth + 1)];
     return container("[*]", entry, true);
   });
   return [container(step, children, isRow)];
 }
 
-/** Attributes are mostly style, so only those with an id count, and an input's `value`. */
-function ofMarkup(body: string): readonly Part[] {
+/** In HTML, attributes are mostly style, so only those with an id count, and an input's `value`. */
+function ofMarkup(body: string, xmlMode: boolean): readonly Part[] {
   const root = { step: "", children: [] as Part[] };
   const open = [root];
   let ignoredDepth = 0;
@@ -97,7 +99,8 @@ function ofMarkup(body: string): readonly Part[] {
         if (open.length > DEPTH_MAX) ignoredDepth += 1;
         else open.push({ step: `/${name}`, children: [] });
         for (const [key, value] of Object.entries(attributes))
-          if (key === "value" || idsOf(value).size > 0) add(leaves(`/@${key}`, value, false));
+          if (xmlMode || key === "value" || idsOf(value).size > 0)
+            add(leaves(`/@${key}`, value, false));
       },
       ontext(piece) {
         text += piece;
@@ -109,7 +112,7 @@ function ofMarkup(body: string): readonly Part[] {
         if (closed !== undefined) add([container(closed.step, closed.children, true)]);
       },
     },
-    { recognizeCDATA: true },
+    { recognizeCDATA: true, xmlMode },
   );
   parser.end(body);
   endText();
@@ -133,11 +136,25 @@ export function treeOf(reply: HttpReply): Part {
   const json = jsonOf(reply);
   const ofBody = (): readonly Part[] => {
     if (json !== undefined) return ofJson("$", json, false, 0);
-    return body.trimStart().startsWith("<") ? ofMarkup(body) : ofText(body);
+    const type = headers["content-type"] ?? "";
+    const isXml = !/html/i.test(type) && (/[/+]xml\b/i.test(type) || /^\s*<\?xml\s/.test(body));
+    return body.trimStart().startsWith("<") ? ofMarkup(body, isXml) : ofText(body);
   };
   const location =
     headers.location === undefined ? [] : leaves("Location", headers.location, false);
   return container("", [...ofBody(), ...location], false);
+}
+
+/** The rows of a store that hold an id. Each column is a field, however many there are. */
+export function treeOfLook(look: Look, hideSecrets: (text: string) => string): Part {
+  const tables = [...look].map(([name, { rowsWithIds }]) => {
+    const step = stepOfTable(hideSecrets(name));
+    const cellsOf = (row: Row): readonly Part[] =>
+      Object.entries(row).flatMap(([key, cell]) => ofJson(stepOfKey(key), cell, false, 1));
+    const rows = rowsWithIds.map((row) => container(step, cellsOf(row), true));
+    return container("", rows, false);
+  });
+  return container("", tables, false);
 }
 
 /** The length of the longest collection whose rows are about different writes. */

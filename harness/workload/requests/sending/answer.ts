@@ -6,7 +6,7 @@ import { hasErrors, resultsOf, unmatchedRules } from "../syntax/expectations.ts"
 import type { Read } from "../syntax/request.ts";
 import { renderBytes } from "../syntax/variables.ts";
 import type { Exchange } from "./exchange.ts";
-import { cleaned } from "./quotes.ts";
+import { cleaned, outputOf } from "./quotes.ts";
 import type { Reader } from "./reader.ts";
 
 /** An error quotes this much of a reply. */
@@ -40,7 +40,7 @@ export function outlineOf(
     const value = text === undefined ? null : show(field.path, text);
     return { path: field.path, value, isBroken: holds[index + 1] === false };
   });
-  const said = withIdMasked(cleaned(reply.body, reader), id).slice(0, BODY_MAX);
+  const said = withIdMasked(cleaned(outputOf(exchange), reader), id).slice(0, BODY_MAX);
   return {
     ...outline,
     error: said === "" ? failure.error : `${failure.error}: ${said}`,

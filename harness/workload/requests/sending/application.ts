@@ -14,6 +14,7 @@ import type { Message } from "../syntax/fields.ts";
 import type { RequestFile } from "../syntax/file.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "../syntax/login.ts";
 import type { Line } from "../syntax/mistake.ts";
+import { formTargetOf } from "../syntax/redirects.ts";
 import { type Outgoing, type Read, type Request, renderMessage } from "../syntax/request.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "../syntax/variables.ts";
 import { doubtAbout, objectionToReply } from "./acknowledgement.ts";
@@ -34,11 +35,7 @@ export class Application {
   readonly file: RequestFile;
   /** An upper bound on the writes that it has stored. */
   writesSent = 0;
-  /** A write of several requests that the proof has sent without its last one. */
-  cutWrite: Write | undefined;
-  /** When the first of `provenWrites` was found. */
-  provenAtMs = 0;
-  /** The writes that every read has shown in the proof, the oldest first. */
+  /** The writes of the proof, the oldest first. */
   provenWrites: readonly Write[] = [];
   /** The time limit of a command in the setup, if it is above that of a request. */
   setupMs = 0;
@@ -82,7 +79,7 @@ export class Application {
     this.#earlier = earlier;
     this.lessons = earlier?.lessons ?? noLessons(file);
     this.sentTexts = new SentTexts(file.reads.length === 0 ? [] : file.writes);
-    this.ledger = new Ledger(file.reads.some(({ totals }) => totals !== undefined));
+    this.ledger = new Ledger(file);
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -95,6 +92,10 @@ export class Application {
   /** How often it has logged in again. */
   get renewals(): number {
     return this.#replaced.length;
+  }
+
+  get hasLogin(): boolean {
+    return this.#logins.size > 0;
   }
 
   get #isSetUp(): boolean {
@@ -118,7 +119,7 @@ export class Application {
 
   begin(id: number): Submission {
     const drawn = drawValues(this.file.writes.flatMap(({ parts }) => parts));
-    return { id, drawn, picked: new Map(), done: 0, mayBeComplete: false, log: [] };
+    return { id, drawn, picked: new Map(), done: 0, sent: 0, log: [] };
   }
 
   /**
@@ -132,20 +133,21 @@ export class Application {
     submission: Submission,
     count = this.file.writes.length,
   ): Promise<Exchange> {
-    const { id, drawn, picked, done: doneBefore, mayBeComplete } = submission;
+    const { id, drawn, picked, done: doneBefore } = submission;
     const { writes, write } = this.file;
     let missing: Line | undefined;
     this.writesSent += 1;
     for (;;) {
       const request = writes[submission.done] ?? write;
-      submission.mayBeComplete ||= request === write;
+      const { sent } = submission;
+      submission.sent = Math.max(sent, submission.done + 1);
       const values = new Map([...drawn, ...picked]);
       const exchange = await this.#inSession(via, request, { id, picked: values });
       addToLog(submission.log, exchange);
       for (const [part, value] of exchange.picked) picked.set(part, value);
       missing ??= exchange.missing;
       const failure = exchange.failure ?? this.#lackAfter(request, picked);
-      if (failure?.kind === "fail") submission.mayBeComplete = mayBeComplete;
+      if (failure?.kind === "fail") submission.sent = sent;
       if (failure === null) submission.done += 1;
       if (failure === null && submission.done < count) continue;
       this.#hasMatchedPaths ||= failure === null && missing === undefined;
@@ -258,15 +260,18 @@ export class Application {
     const { jar, values } = this.#session;
     const session = { jar: jar.copy(), values: new Map(values) };
     let hasSucceeded = false;
+    let hasEnded = true;
     for (const request of this.file.setup.filter((step) => this.#logins.has(step))) {
       const { reply, failure, picked } = await this.#sendStep(via, request, session);
-      if (reply === null || (reply.status >= 500 && request.command === undefined)) return null;
+      hasEnded = reply !== null && (reply.status < 500 || request.command !== undefined);
+      if (!hasEnded) break;
       // A refusal does not end the login: a request that registers the user succeeds only once.
       hasSucceeded ||= failure === null;
       for (const [part, value] of picked)
         if (this.#credentials.has(part)) session.values.set(part, value);
     }
-    if (!hasSucceeded || (await isServed?.(session)) === false) return null;
+    if (this.hasLogin) this.ledger.noteRequest("login", hasEnded && hasSucceeded);
+    if (!hasEnded || !hasSucceeded || (await isServed?.(session)) === false) return null;
     this.#replaced.push(this.#session);
     this.#session = session;
     return null;
@@ -311,13 +316,20 @@ export class Application {
   async #serves(via: HttpSender, request: Request, session: Session): Promise<boolean> {
     if (this.file.writes.includes(request))
       return (await this.writeIn(via, session)).every(({ failure }) => failure === null);
-    const [write] = this.provenWrites;
+    const write = this.provenWrites.find(({ progress }) => progress === undefined);
     return (
       write === undefined || (await this.readIn(via, request, write, session)).failure === null
     );
   }
 
   async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
+    const exchange = await this.#perform(visit, id, given);
+    // A write without the login may get the same redirect as one that is stored.
+    this.ledger.note(exchange, visit.jar === this.#session.jar || !formTargetOf(exchange.reply));
+    return exchange;
+  }
+
+  async #perform(visit: Visit, id: number, given: Values): Promise<Exchange> {
     const { request } = visit;
     const { write, writes, reads } = this.file;
     const values = new Map([...drawValues(request.parts), ...given]);
@@ -325,8 +337,6 @@ export class Application {
     const reply = await this.#send(visit, { id, values }, sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
     const lackingInRequest = this.#pick(request, "request", sent, base.picked);
-    const mayBeStored = writes.includes(request) && !("error" in reply && reply.kind === "fail");
-    if (mayBeStored) this.ledger.note(id, request === write ? "open" : "cut");
     if ("error" in reply) return { ...base, reply: null, failure: reply };
     const error = objectionToReply(reply, request, base, this);
     if (error !== null) {
@@ -334,8 +344,6 @@ export class Application {
       const kind = reads.length === 0 ? "fail" : "info";
       return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
-    // A write without the login may get the same redirect as one that is stored.
-    if (request === write && visit.jar === this.#session.jar) this.ledger.note(id, "acknowledged");
     const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
     const [unmatched] = isOnTrial ? unmatchedRules(reply, request.expectation) : [];
     const lackingInReply = this.#pick(request, "response", reply, base.picked);

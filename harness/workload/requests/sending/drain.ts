@@ -27,37 +27,40 @@ export interface Wait {
   readonly inquiries: readonly Inquiry[];
   /** Default: the reader's `lagMs`. */
   readonly patienceMs?: number;
-  /** The patience starts to run at this time. Default: after the first round. */
-  readonly fromMs?: number;
   /** Called before each pause. */
   readonly onWait?: (leftMs: number) => void;
-  /** Runs before each round of reads. */
-  readonly prepare?: () => Promise<void>;
 }
 
 /**
- * Asks until nothing is pending, or the pending writes have not become fewer for `patienceMs`.
- * @returns false if it gave up while they were still becoming fewer
+ * Repeats a round until it leaves nothing, or what it leaves has not become less for `patienceMs`.
+ * @returns false if it gave up while that was still becoming less
  */
-export async function drain(wait: Wait, pending: Pending): Promise<boolean> {
-  const { reader, inquiries, patienceMs = reader.lagMs, fromMs, onWait, prepare } = wait;
+export async function repeatUntilNone(
+  { reader, patienceMs = reader.lagMs, onWait }: Omit<Wait, "inquiries">,
+  round: () => Promise<number>,
+): Promise<boolean> {
   let fewest: number | undefined;
-  let progressAt = fromMs;
+  let progressAt: number | undefined;
   let deadline = Number.POSITIVE_INFINITY;
   for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
     const began = reader.now();
-    await prepare?.();
-    await askAll(inquiries, pending);
-    const left = inquiries.reduce((sum, inquiry) => sum + pending(inquiry).length, 0);
-    progressAt ??= reader.now();
-    if (left < (fewest ?? left)) progressAt = Math.max(progressAt, reader.now());
+    const left = await round();
+    if (progressAt === undefined || left < (fewest ?? left)) progressAt = reader.now();
     fewest = Math.min(fewest ?? left, left);
     if (left === 0 || reader.isClosed() || began >= progressAt + patienceMs) return true;
-    deadline = Math.min(deadline, Math.max(progressAt, reader.now()) + DRAINS_MAX * patienceMs);
+    deadline = Math.min(deadline, reader.now() + DRAINS_MAX * patienceMs);
     if (progressAt > deadline) return false;
     onWait?.(Math.max(0, progressAt + patienceMs - reader.now()));
     await reader.pause(pauseMs);
   }
+}
+
+/** Asks until nothing is pending, as `repeatUntilNone` does. */
+export function drain(wait: Wait, pending: Pending): Promise<boolean> {
+  return repeatUntilNone(wait, async () => {
+    await askAll(wait.inquiries, pending);
+    return wait.inquiries.reduce((sum, inquiry) => sum + pending(inquiry).length, 0);
+  });
 }
 
 /** Waits until each read shows something of these writes. */

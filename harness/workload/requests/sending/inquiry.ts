@@ -3,6 +3,7 @@
  * either fetches one write, or is a listing that returns them all. What an answer means is left to
  * harness/check/requests.
  */
+import { isDeepStrictEqual } from "node:util";
 import pMap from "p-map";
 import { showsWrite } from "../../../check/requests/answers.ts";
 import { countsOf } from "../../../check/shared/stats.ts";
@@ -11,10 +12,12 @@ import type {
   ReadDescription,
   ReadNotes,
   ReadProof,
+  Sighting,
 } from "../../../record/request-details.ts";
+import { lookIn } from "../commands/perform.ts";
 import { idsIn, nextId, otherKeyThan } from "../ids.ts";
 import { Reduction } from "../replies/reduction.ts";
-import { rowsIn, treeOf } from "../replies/tree.ts";
+import { rowsIn, treeOf, treeOfLook } from "../replies/tree.ts";
 import type { Read } from "../syntax/request.ts";
 import { type Reference, render } from "../syntax/variables.ts";
 import { outlineOf } from "./answer.ts";
@@ -30,8 +33,6 @@ export const NO_WRITE: Write = { id: 0, picked: new Map() };
 
 /** Even the slowest of many reads gets this many requests at a time. */
 const LANES_MIN = 2;
-/** These bound the earlier answers that are kept. */
-const WATCHED = { writes: 12, answers: 8 } as const;
 
 export interface Listing {
   /** How often it has each id. */
@@ -58,8 +59,6 @@ export class Inquiry {
   readonly #reduction: Reduction;
   /** The values that the read takes from a write. */
   readonly #needs: readonly Reference[];
-  /** The answers that a later one has replaced, by the id of a watched write. */
-  readonly #earlier = new Map<number, ReadAnswer[]>();
 
   constructor(reader: Reader, read: Read) {
     this.read = read;
@@ -86,9 +85,18 @@ export class Inquiry {
     };
   }
 
+  /** Replaces the proof's answers at one stage. A negative one counts from the end. */
+  learnStage(stage: number, answers: readonly ReadAnswer[]): void {
+    this.learn({ stages: this.description.proof.stages.with(stage, answers) });
+  }
+
   /** False if the write's replies lack a value that the read needs. */
   canAsk({ picked }: Write): boolean {
     return this.#needs.every((part) => picked.has(part));
+  }
+
+  askable(writes: readonly Write[]): readonly Write[] {
+    return writes.filter((write) => this.canAsk(write));
   }
 
   /** The parts of the request that depend on the write. */
@@ -133,33 +141,13 @@ export class Inquiry {
     return writes.flatMap(({ id }) => this.answers.get(id) ?? []);
   }
 
-  /** Keeps the earlier answers of the first few writes, which show the stages of a write. */
-  watch(writes: readonly Write[]): void {
-    for (const { id } of writes)
-      if (this.#earlier.size < WATCHED.writes && !this.#earlier.has(id)) this.#earlier.set(id, []);
-  }
-
-  /** Continues to watch the oldest writes of the proof. */
-  resume(oldest: readonly Write[]): void {
-    const { whole, young } = this.description.proof;
-    this.#earlier.set(NO_WRITE.id, [...young]);
-    this.watch(oldest);
-    for (const [index, answer] of whole.entries()) {
-      const write = oldest[index];
-      if (write !== undefined) this.answers.set(write.id, answer);
-    }
-  }
-
-  get earlier(): readonly ReadAnswer[] {
-    return [...this.#earlier.values()].flat();
-  }
-
   /** Asks for each write once. */
   async ask(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
     if (writes.length === 0) return;
     if (this.description.by === "latest") return this.#askEachAsLatest(writes);
-    if (this.read.ownParts.length === 0) return this.#askListing(writes);
+    const via = this.read.by === "rows" ? reader.countVia : reader.via;
+    if (this.read.ownParts.length === 0) return this.take(await this.#send(NO_WRITE, via), writes);
     const lanes = Math.max(LANES_MIN, Math.floor(IN_FLIGHT / reader.application.file.reads.length));
     let repliedAt = reader.now();
     const askOne = async (write: Write): Promise<void> => {
@@ -179,20 +167,17 @@ export class Inquiry {
     await pMap(writes, askOne, { concurrency: lanes });
   }
 
-  /**
-   * Asks a read that shows only one write. It keeps no answer.
-   * @param otherOf gives the write of an id that may have come after the last one
-   * @returns the answer for the write that the reply shows, or else for the last one
-   */
+  /** Asks a read that shows only one write. It keeps no answer. */
   async askLatest(
     via: Reader["via"],
     last: Write,
-    otherOf: (id: number) => Write | undefined,
-  ): Promise<{ readonly answer: ReadAnswer; readonly shown: Write | undefined }> {
+    writeOf: (id: number) => Write,
+  ): Promise<Sighting> {
     const exchange = await this.#send(NO_WRITE, via);
     const ids = idsIn(exchange.reply?.body ?? "");
-    const shown = ids.includes(last.id) ? last : ids.flatMap((id) => otherOf(id) ?? [])[0];
-    return { answer: this.#answerOf(exchange, shown ?? last), shown };
+    const shown = ids.includes(last.id) || ids.length === 0 ? last : writeOf(Math.max(...ids));
+    const answer = this.#answerOf(exchange, shown);
+    return { last: `${last.id}`, shown: ids.length === 0 ? null : `${shown.id}`, answer };
   }
 
   async #askEachAsLatest(writes: readonly Write[]): Promise<void> {
@@ -221,7 +206,7 @@ export class Inquiry {
     const taken = takenFromReads(this.read).map((part) => exchange.values.get(part));
     const all = [...this.#needs.map((part) => picked.get(part)), ...taken];
     const keys = failure === null ? [] : all.flatMap((key) => key ?? []);
-    const subject = { id, drawn, keys: Number(reply?.status) < 300 ? [] : keys };
+    const subject = { id, drawn, keys: Number(reply?.status) < 300 ? undefined : keys };
     const outline = outlineOf(this.read, exchange, this.#reader, (path, text) =>
       this.#reduction.textOf(path, text, subject),
     );
@@ -231,43 +216,32 @@ export class Inquiry {
     return { ...outline, values, ...(isDoubted && { doubt }) };
   }
 
-  async #askListing(writes: readonly Write[]): Promise<void> {
-    const exchange = await this.#send(writes[0] ?? NO_WRITE);
+  /** An answer that is the same stays the same object, so that it is not compared again. */
+  #keep(id: number, answer: ReadAnswer): void {
+    if (!isDeepStrictEqual(this.answers.get(id), answer)) this.answers.set(id, answer);
+  }
+
+  /** Keeps what the reply of a listing or a `COUNT` has of these writes. */
+  take(exchange: Exchange, writes: readonly Write[]): void {
     const { reply, failure } = exchange;
     const outline = outlineOf(this.read, exchange, this.#reader, (path, text) =>
       this.#reduction.textOf(path, text, NO_WRITE),
     );
-    const tree = reply !== null && failure === null ? treeOf(reply) : undefined;
-    const rows = tree === undefined ? [] : this.#reduction.ofListing(tree, writes);
-    for (const [index, { id }] of writes.entries())
-      this.#keep(id, { ...outline, values: rows[index] ?? [] });
-    if (tree === undefined) return;
+    const look = reply && lookIn(reply);
+    const tree = look
+      ? treeOfLook(look, this.#reader.hideSecrets)
+      : reply && !failure && treeOf(reply);
+    const rows = tree ? this.#reduction.ofListing(tree, writes) : [];
+    for (const [index, { id }] of writes.entries()) {
+      // The `@expect` of a `COUNT` states an invariant, and says nothing about a write.
+      const own = look && id !== NO_WRITE.id ? { status: outline.status, holds: [] } : outline;
+      this.#keep(id, { ...own, values: rows[index] ?? [] });
+    }
+    if (!tree || look) return;
     const before = this.listing.counts;
     const counts = countsOf(idsIn(reply?.body ?? ""));
     const hasNew = [...counts.keys()].some((id) => !before.has(id));
     this.hasDisplaced ||= hasNew && [...before.keys()].some((id) => !counts.has(id));
     this.listing = { counts, rows: rowsIn(tree) || counts.size };
-  }
-
-  #keep(id: number, answer: ReadAnswer): void {
-    const earlier = id === NO_WRITE.id ? undefined : this.#earlier.get(id);
-    const before = this.answers.get(id);
-    this.answers.set(id, answer);
-    if (earlier === undefined || before === undefined || before.status === null) return;
-    if (JSON.stringify(before) === JSON.stringify(answer)) return;
-    // A reply that changes with every reading must not crowd out its later stages.
-    const place = earlier.length < WATCHED.answers ? earlier.length : this.#leastTelling(earlier);
-    earlier.splice(place, 1);
-    earlier.push(before);
-  }
-
-  /** The place of the earlier answer that differs least from the one before it. */
-  #leastTelling(earlier: readonly ReadAnswer[]): number {
-    const texts = earlier.map(({ values }) => new Set(values.map((it) => JSON.stringify(it))));
-    const news = texts.map((own, index) => [...own].filter((it) => !texts[index - 1]?.has(it)));
-    return news.reduce(
-      (least, own, index) => (own.length <= (news[least]?.length ?? 0) ? index : least),
-      1,
-    );
   }
 }

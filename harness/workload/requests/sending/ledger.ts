@@ -1,38 +1,44 @@
-/**
- * Counts the writes that Faultline sends besides the load, as in the proof and the read-back. They
- * move a total like any other. The history has the writes of the load.
- */
-import type { WriteCounts } from "../../../record/totals.ts";
-
-type State = keyof WriteCounts;
-
-const ORDER: readonly State[] = ["cut", "open", "acknowledged"];
+/** Notes every write, login and read that Faultline sends, since each may move a total. */
+import type { WriteProgress } from "../../../record/request-details.ts";
+import type { RequestFile } from "../syntax/file.ts";
+import type { Exchange } from "./exchange.ts";
+import type { Write } from "./write.ts";
 
 export class Ledger {
-  readonly #states = new Map<number, State>();
-  readonly #ofLoad = new Set<number>();
-  readonly #isKept: boolean;
+  /** By id. Each request of a write replaces its entry. */
+  readonly writes = new Map<number, Write & { readonly progress: WriteProgress }>();
+  /** By kind: how many have succeeded, and how many were sent. */
+  readonly requests = new Map<string, readonly [succeeded: number, sent: number]>();
+  /** How many requests of writes may have reached the application. */
+  sent = 0;
+  readonly #file: RequestFile;
 
-  /** @param isKept false for a file without totals, whose load may run for days */
-  constructor(isKept: boolean) {
-    this.#isKept = isKept;
+  constructor(file: RequestFile) {
+    this.#file = file;
   }
 
-  /** A write never goes back to an earlier state. */
-  note(id: number, state: State): void {
-    if (!this.#isKept || this.#ofLoad.has(id)) return;
-    const before = this.#states.get(id) ?? state;
-    if (ORDER.indexOf(state) >= ORDER.indexOf(before)) this.#states.set(id, state);
+  /** @param isTrusted its reply can acknowledge a write */
+  note({ request, id, values, picked, reply, failure }: Exchange, isTrusted: boolean): void {
+    const { writes, reads } = this.#file;
+    // Without totals, a load may run for days.
+    if (!reads.some(({ totals }) => totals) || (!reply && failure?.kind === "fail")) return;
+    const read = reads.find((it) => it === request && it.by !== "rows");
+    if (read !== undefined) this.noteRequest(read.totals ? "totals" : read.name, failure === null);
+    const stage = writes.indexOf(request) + 1;
+    if (stage === 0) return;
+    // A write never goes back to an earlier stage.
+    const { acknowledged = 0, sent = 0 } = this.writes.get(id)?.progress ?? {};
+    const progress = {
+      acknowledged: Math.max(acknowledged, failure === null && isTrusted ? stage : stage - 1),
+      sent: Math.max(sent, stage),
+    };
+    const own = [...values, ...picked].filter(([{ from }]) => from === "write");
+    this.writes.set(id, { id, drawn: values, picked: new Map(own), progress });
+    this.sent += 1;
   }
 
-  leaveToHistory(id: number): void {
-    if (this.#isKept) this.#ofLoad.add(id);
-  }
-
-  /** Since the application began. */
-  get counts(): WriteCounts {
-    const counts = { acknowledged: 0, open: 0, cut: 0 };
-    for (const state of this.#states.values()) counts[state] += 1;
-    return counts;
+  noteRequest(kind: string, hasSucceeded: boolean): void {
+    const [succeeded, sent] = this.requests.get(kind) ?? [0, 0];
+    this.requests.set(kind, [succeeded + Number(hasSucceeded), sent + 1]);
   }
 }

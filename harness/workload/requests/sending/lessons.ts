@@ -22,29 +22,32 @@ export interface Lessons {
   storedAt?: readonly string[];
   /** The reply to a write repeats the id. */
   repeatsId: boolean;
-  /** The reply to a write is a 202, so its work is still to be done. */
+  /** A write's work outlasts its reply: that is a 202, or a read has seen it before it was whole. */
   isDeferred: boolean;
   /** What the totals did without a fault. */
   totals?: RecordedTotals;
-  /** How long a write takes with its reads, if it overwrites a value. */
+  /** No id shows whether some request has moved them, so they are read around each outage. */
+  readsOutages?: boolean;
+  /** How long a write takes with its reads, if writes must go one at a time. */
   turnMs?: number;
   /** In the order of the file's reads. */
   readonly habits: readonly Habits[];
 }
 
-export function noLessons({ reads, write, origins }: RequestFile): Lessons {
+export function noLessons({ reads, write, writes, origins }: RequestFile): Lessons {
   const hostOf = ({ at }: Request): string | undefined => {
     const origin = origins.find((line) => line.at === at);
     return origin && new URL(origin.text).host;
   };
   const habits = reads.map((read): Habits => {
-    const { name, at, by, rules, allows, totals } = read;
+    const { name, at, by, rules, allows, totals, ignores } = read;
     const service = hostOf(read) === hostOf(write) ? undefined : hostOf(read);
-    const proof = { whole: [], young: [], unwritten: [], cut: [] };
+    const proof = { stages: [[], ...writes.map(() => [])], before: {} };
     const optional = {
       ...(service && { service }),
       ...(allows && { allows }),
       ...(totals && { totals }),
+      ...(ignores && { ignores }),
     };
     const empty = { proof, controls: NO_CONTROLS, answers: {}, notes: {} };
     return { description: { name, at, by, expects: rules, ...optional, ...empty } };

@@ -4,6 +4,7 @@ import { HIDDEN } from "../../../support/secrets.ts";
 import { hideCredentials, isSecretAt, isSecretName } from "../syntax/credentials.ts";
 import { brokenFields, hasErrors, isSuccess } from "../syntax/expectations.ts";
 import { jsonOf, mapLeaves } from "../syntax/json.ts";
+import type { Request } from "../syntax/request.ts";
 import { nameOf } from "../syntax/roles.ts";
 import { type Part, render } from "../syntax/variables.ts";
 import type { Exchange } from "./exchange.ts";
@@ -34,15 +35,40 @@ function isSecret(part: Part): boolean {
   return "pick" in part ? isSecretName(part.path) : part.from === "environment";
 }
 
+/** The method and the URL as the file has them, such as `PUT http://app/orders/{{id}}`. */
+export function lineOf({ method, url }: Request, reader: Reader): string {
+  const texts = url.map((part) => {
+    if (part.from === "file") return part.text;
+    return part.from === "id" ? "{{id}}" : "…";
+  });
+  return clipped(cleaned(`${method} ${texts.join("").replace(/\/\/[^/]*@/, "//")}`, reader));
+}
+
 /**
- * The request's line and body, and the reply's. Leaves out headers and the body of a setup, which
- * may spell out a password.
+ * The body of the reply. A command's output counts only if it has failed, and then lacks the values
+ * of the command's options and variables.
+ */
+export function outputOf({ request: { command }, reply }: Exchange): string {
+  const { body = "", exitStatus } = reply ?? {};
+  if (command?.kind !== "exec") return body;
+  const values = [
+    ...command.script.matchAll(/(?:\s-\w\s*|\s--[\w-]+[=\s]|\w=)["']?([^\s"']{4,})/g),
+  ];
+  return exitStatus
+    ? values.reduce((text, [, value = ""]) => text.replaceAll(value, HIDDEN), body)
+    : "";
+}
+
+/**
+ * The request's line and body, and the reply's. Leaves out headers, and the body of a setup or a
+ * command, which may spell out a password.
  */
 export function partsOf(
-  { request, id, values, reply, failure }: Exchange,
+  exchange: Exchange,
   reader: Reader,
   aroundId?: number,
 ): readonly [target: string, sent: string, status: string, received: string] {
+  const { request, id, values, reply, failure } = exchange;
   const isSetup = reader.application.file.setup.includes(request);
   const secrets = request.parts.filter(isSecret).map((part) => [part, HIDDEN] as const);
   const masked = new Map([...values, ...secrets]);
@@ -51,14 +77,14 @@ export function partsOf(
   const hidesValues = isSetup && (status ?? 0) < 400 && !hasErrors(message) && body !== "";
   const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
   const isFile = bytes !== undefined && isSuccess(status ?? 0);
-  const text = hidesValues ? mapLeaves(jsonOf(message) ?? "", () => HIDDEN) : body;
+  const text = hidesValues ? mapLeaves(jsonOf(message) ?? "", () => HIDDEN) : outputOf(exchange);
   const clean = (line: string): string => cleaned(line, reader);
   return [
     clean(`${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`),
-    clean(isSetup ? "" : render(request.body, id, masked)),
+    clean(isSetup || request.command ? "" : render(request.body, id, masked)),
     exitStatus === undefined
       ? clean(`${status ?? failure?.error}${location}`)
-      : `exit status ${exitStatus}${body === "" ? "" : ":"}`,
+      : `exit status ${exitStatus}${text === "" ? "" : ":"}`,
     // A crash may leave a file with its length, and only zeros in it.
     isFile || /^\0+$/.test(text)
       ? describeBytes(bytes ?? Buffer.from(text))
@@ -89,11 +115,14 @@ export function quote(exchange: Exchange, reader: Reader, id?: number): QuotedEx
   const { request, reply } = exchange;
   const [target, sent, status, received] = partsOf(exchange, reader, id);
   // The value that a rule tests may be beyond the end of the quote.
-  const broken = received.length > LEAD ? valuesAgainstRules(exchange, reader) : [];
+  const broken =
+    received.length > LEAD || request.command ? valuesAgainstRules(exchange, reader) : [];
   const found = broken.map(([path, value]) => `(${path} is ${value})`);
   const body = id === undefined || received.length <= LEAD * 2 ? received : around(received, id);
   const line =
-    reply === null ? `no reply (${status})` : [status, ...found, body || "[empty]"].join(" ");
+    reply === null
+      ? `no reply (${status})`
+      : [status, ...found, body || (reply.body === "" ? "[empty]" : [])].flat().join(" ");
   const name = nameOf(request.block);
   return {
     name,

@@ -9,6 +9,8 @@ import type { Write } from "./write.ts";
 export interface Reader {
   readonly application: Application;
   readonly via: HttpSender;
+  /** Its time limit allows for a `COUNT` of a large database. */
+  readonly countVia: HttpSender;
   /** How long a write may take to appear if no fault has hit it. */
   readonly lagMs: number;
   /** The application is in an emulated VM, where requests are slow and a crowd is slower. */
@@ -23,7 +25,7 @@ export interface Reader {
   /** Waits until the cluster has traffic after that time. False if it has none. */
   hasReached(sentAtMs: number, withinMs: number): Promise<boolean>;
   /** Hides the secrets of the file and of the system. Call it before a text is cut or wrapped. */
-  hideSecrets(text: string): string;
+  readonly hideSecrets: (text: string) => string;
 }
 
 /** How long a write may take to appear without a fault, unless the user has set `drainMs`. */
@@ -35,50 +37,43 @@ export const RETRY_MS = 500;
 /** Few enough for an application with a small connection pool. */
 export const IN_FLIGHT = 8;
 
-/**
- * Sends new writes, several at a time unless the application is emulated. Each is sent once.
- * `refused` has those with a reply that is no acknowledgement.
- */
+/** Sends each of these new writes once, several at a time unless the application is emulated. */
 export async function writeTogether(
   reader: Reader,
   count: number,
   untilMs = Number.POSITIVE_INFINITY,
-): Promise<{ readonly acknowledged: readonly Write[]; readonly refused: readonly Write[] }> {
-  const { application, via } = reader;
-  const acknowledged: Write[] = [];
-  const refused: Write[] = [];
-  const writeOne = async (): Promise<void> => {
-    if (reader.isClosed() || reader.now() >= untilMs) return;
-    const submission = application.begin(nextId());
-    const { id, log } = submission;
-    const exchange = await application.submit(via, submission);
-    const { picked, drawn, doubt, failure, reply, request } = exchange;
-    if (failure === null) acknowledged.push({ id, picked, drawn, doubt });
-    else if (reply !== null && request === application.file.write)
-      refused.push({ id, picked, drawn, log, isOpen: true });
-  };
+): Promise<readonly Write[]> {
+  const writeOne = async (): Promise<readonly Write[]> =>
+    reader.now() < untilMs ? writeSome(reader, 1, Number.NEGATIVE_INFINITY) : [];
   const concurrency = reader.isEmulated === true ? 1 : IN_FLIGHT;
-  await pMap(Array.from({ length: count }), writeOne, { concurrency });
-  return { acknowledged, refused };
+  return (await pMap(Array.from({ length: count }), writeOne, { concurrency })).flat();
 }
 
-/** Writes in turn until `count` are acknowledged, or none has been for the reader's `lagMs`. */
+/**
+ * Writes in turn until `count` are acknowledged, or none has been for the reader's `lagMs`.
+ * @param stage how many of a write's requests are sent. Default: all
+ */
 export async function writeSome(
   reader: Reader,
   count: number,
   until = Number.POSITIVE_INFINITY,
+  stage = reader.application.file.writes.length,
 ): Promise<readonly Write[]> {
   const { application, via, lagMs } = reader;
+  const cut = stage < application.file.writes.length && {
+    progress: { acknowledged: stage, sent: stage },
+  };
   const writes: Write[] = [];
   let deadline = reader.now() + lagMs;
   while (writes.length < count && !reader.isClosed()) {
-    const write = await application.write(via, nextId());
-    if (write.failure === null) {
-      writes.push(write);
+    const submission = application.begin(nextId());
+    const { id, picked, drawn, doubt, failure } = await application.submit(via, submission, stage);
+    if (failure === null) {
+      writes.push({ id, picked, drawn, doubt, log: submission.log, ...cut });
       deadline = reader.now() + lagMs;
     }
     if (reader.now() > Math.min(deadline, until)) break;
-    if (write.failure !== null) await reader.pause(RETRY_MS);
+    if (failure !== null) await reader.pause(RETRY_MS);
   }
   return writes;
 }

@@ -1,16 +1,15 @@
 /**
- * Checks a value that each write overwrites. The next write would hide a loss, so writes take turns,
- * and the value is read before each. A client cannot tell which write follows an outage: a proxy or
- * a pool may hold its request until the outage is over.
+ * Lets writes take turns where the next would hide a loss. An overwritten value is read before each
+ * write, and totals that no id settles are read around each outage. A client cannot tell which write
+ * follows an outage: a proxy or a pool may hold its request until the outage is over.
  */
 import { isServed, showsWrite } from "../../../check/requests/answers.ts";
 import { Comparison } from "../../../check/requests/comparison.ts";
-import type { ReadAnswer } from "../../../record/request-details.ts";
+import type { Sighting } from "../../../record/request-details.ts";
 import type { QuotedExchange } from "../../../record/story.ts";
 import type { Ending } from "../../../rig/connection.ts";
 import type { HttpSender } from "../../clients/http.ts";
-import { idsIn } from "../ids.ts";
-import { askAll, awaitShown } from "./drain.ts";
+import type { Read } from "../syntax/request.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { quote } from "./quotes.ts";
 import { LAG_MS, type Reader } from "./reader.ts";
@@ -24,51 +23,68 @@ interface TurnTaker {
   sendNow(via: HttpSender, id: number): Promise<Ending>;
 }
 
+/** Undefined if no reading is due. Otherwise it resolves to why the write must wait, if it must. */
+type ReadTotals = (hasFailed: boolean) => Promise<string | undefined> | undefined;
+
 const POLL_MS = 20;
 /** Bounds the quotes of replies without the last write. */
 const QUOTES_MAX = 30;
 
 export class Turns {
-  readonly inquiries: readonly Inquiry[];
   /** For the writes whose value was not there, by their ids. */
   readonly quotes = new Map<number, readonly QuotedExchange[]>();
-  readonly baseline = new Map<Inquiry, readonly ReadAnswer[]>();
   readonly #reader: Reader;
+  readonly #inquiries: readonly Inquiry[];
   readonly #writer: TurnTaker;
-  readonly #comparisons: ReadonlyMap<Inquiry, Comparison>;
-  /** The writes besides the last acknowledged one that a read may show. */
-  readonly #unknown = new Map<number, Write>();
-  /** Those of them that have taken effect. The next acknowledged write replaces them for good. */
-  readonly #replaceable = new Set<number>();
+  readonly #readTotals: ReadTotals | undefined;
+  readonly #comparisons = new Map<Inquiry, Comparison>();
+  /** Each has one sighting for each read. */
+  readonly #rounds: (readonly Sighting[])[] = [];
   /** After this long, a failing read no longer holds up the writes. */
   readonly #patienceMs: number;
   #queue: Promise<unknown> = Promise.resolve();
   #hasFailed = false;
-  /** Since when a read has failed with a reply. */
-  #failingSinceMs: number | undefined;
+  /** The last acknowledged write was a retry, which may have left an earlier value. */
+  #wasRetry = false;
+  /** Since when a read has failed with a reply, and since when the totals have failed. */
+  #failingSinceMs: { value?: number | undefined; totals?: number | undefined } = {};
 
-  constructor(reader: Reader, inquiries: readonly Inquiry[], writer: TurnTaker) {
+  /** @param inquiries those of overwritten values */
+  constructor(
+    reader: Reader,
+    inquiries: readonly Inquiry[],
+    writer: TurnTaker,
+    readTotals?: ReadTotals,
+  ) {
     this.#reader = reader;
-    this.inquiries = inquiries;
+    this.#inquiries = inquiries;
     this.#writer = writer;
-    this.#comparisons = new Map(inquiries.map((it) => [it, new Comparison(it.description)]));
+    this.#readTotals = readTotals;
     this.#patienceMs = Math.max(reader.lagMs, LAG_MS);
+  }
+
+  /** Undefined unless the read is of an overwritten value. */
+  sightingsOf(read: Read): readonly Sighting[] | undefined {
+    const index = this.#inquiries.findIndex((inquiry) => inquiry.read === read);
+    return index < 0 ? undefined : this.#rounds.flatMap((round) => round[index] ?? []);
   }
 
   /** Sends a write when its turn has come, and the reads have replied. */
   send(via: HttpSender, id: number): Promise<Ending> {
     const turn = this.#queue.then(async (): Promise<Ending> => {
       const beganAtMs = this.#reader.now();
-      const error = await this.#read(via);
-      if (error !== undefined) {
-        this.#hasFailed = true;
-        return { kind: "fail", error };
-      }
+      const totals = this.#readTotals?.(this.#hasFailed);
+      const error = await this.#read(via, totals);
+      this.#hasFailed ||= error !== undefined;
+      if (error !== undefined) return { kind: "fail", error };
       const readUs = Math.round(1_000 * (this.#reader.now() - beganAtMs));
       const isRetry = this.#writer.has(id);
       const ending = await this.#writer.sendNow(via, id);
-      this.#note(id, ending, isRetry);
-      return { ...ending, details: { ...ending.details, readUs } };
+      this.#hasFailed = ending.kind !== "ok";
+      if (ending.kind === "ok") this.#wasRetry = isRetry;
+      if (ending.kind === "ok") this.#failingSinceMs = {};
+      const hasRead = totals !== undefined || this.#inquiries.length > 0;
+      return hasRead ? { ...ending, details: { ...ending.details, readUs } } : ending;
     });
     this.#queue = turn;
     return turn;
@@ -76,8 +92,14 @@ export class Turns {
 
   /** Call it when the faults begin. The answers until then are references. */
   endBaseline(): void {
-    for (const inquiry of this.inquiries)
-      this.baseline.set(inquiry, [...inquiry.answers.values()].filter(isServed));
+    for (const inquiry of this.#inquiries) {
+      const { description } = inquiry;
+      const { stages } = description.proof;
+      const seen = (this.sightingsOf(inquiry.read) ?? []).filter((it) => it.shown === it.last);
+      const whole = seen.map(({ answer }) => answer).filter((it) => showsWrite(it, description));
+      inquiry.learn({ stages: stages.with(-1, [...(stages.at(-1) ?? []), ...whole]) });
+    }
+    this.#comparisons.clear();
   }
 
   /** The last reading. Call it when the load has stopped, and before any other write. */
@@ -85,102 +107,82 @@ export class Turns {
     const reader = this.#reader;
     await this.#queue;
     const untilMs = reader.now() + this.#patienceMs;
-    while ((await this.#read(reader.via)) !== undefined && reader.now() < untilMs) {
+    while (
+      (await this.#read(reader.via, this.#readTotals?.(this.#hasFailed))) !== undefined &&
+      reader.now() < untilMs
+    ) {
       if (reader.isClosed()) return;
       await reader.pause(POLL_MS);
     }
   }
 
-  #note(id: number, { kind }: Ending, isRetry: boolean): void {
-    this.#hasFailed = kind !== "ok";
-    this.#failingSinceMs = undefined;
-    if (kind === "info") this.#unknown.set(id, this.#writer.writeOf(id));
-    if (kind !== "ok") return;
-    this.#unknown.delete(id);
-    // A retry may be answered from its key, and leave the value of a later write.
-    const before = isRetry ? this.#writer.acknowledged.at(-2) : undefined;
-    if (before !== undefined) {
-      this.#unknown.set(before.id, before);
-      this.#replaceable.add(before.id);
-      return;
-    }
-    for (const replaced of this.#replaceable) this.#unknown.delete(replaced);
-    this.#replaceable.clear();
-  }
-
   /** @returns why the write must wait */
-  async #read(via: HttpSender): Promise<string | undefined> {
-    const last = this.#writer.acknowledged.at(-1);
-    if (last === undefined) return undefined;
-    const replies = await Promise.all(this.inquiries.map((it) => this.#ask(it, via, last)));
-    const failed = replies.map(({ answer }) => answer).find(isFailing);
-    const open = replies.find(({ shown }) => shown?.isOpen)?.shown;
-    if (open !== undefined && !failed && replies.length > 1) await this.#compare(open);
+  async #read(via: HttpSender, reading: ReturnType<ReadTotals>): Promise<string | undefined> {
+    const failed = (await this.#readValues(via)).find(({ answer }) => !isServed(answer))?.answer;
+    const error = await reading;
     const nowMs = this.#reader.now();
-    this.#failingSinceMs = failed?.status ? (this.#failingSinceMs ?? nowMs) : undefined;
-    const isGivenUp = nowMs - (this.#failingSinceMs ?? nowMs) > this.#patienceMs;
-    return failed === undefined || isGivenUp ? undefined : (failed.error ?? "no reply");
+    const { value = nowMs, totals = nowMs } = this.#failingSinceMs;
+    this.#failingSinceMs = {
+      value: failed?.status ? value : undefined,
+      totals: error ? totals : undefined,
+    };
+    if (failed !== undefined && !(failed.status && nowMs - value > this.#patienceMs))
+      return failed.error ?? "no reply";
+    return nowMs - totals > this.#patienceMs ? undefined : error;
   }
 
-  /** If one read shows a write without an acknowledgement, all must. */
-  async #compare(open: Write): Promise<void> {
-    const { inquiries } = this;
-    const patienceMs = inquiries.some(({ habits }) => habits.isLagging) ? this.#reader.lagMs : 0;
-    await askAll(inquiries, () => [open]);
-    await awaitShown({ reader: this.#reader, inquiries, patienceMs }, [open]);
-    for (const inquiry of inquiries)
-      if (inquiry.last !== null && !inquiries.every((it) => it.shows(open)))
-        this.#keepQuote(inquiry, open, quote(inquiry.last, this.#reader));
-  }
-
-  async #ask(inquiry: Inquiry, via: HttpSender, last: Write): ReturnType<Inquiry["askLatest"]> {
+  /** Asks again while the reads lag behind the last write, or behind each other. */
+  async #readValues(via: HttpSender): Promise<readonly Sighting[]> {
     const reader = this.#reader;
-    const { description, habits } = inquiry;
-    // A write of Faultline's own, as in the test of a login, is newer than the last one.
-    const otherOf = (id: number): Write | undefined =>
-      this.#unknown.get(id) ??
-      (id > last.id && !this.#writer.has(id) ? { id, picked: new Map() } : undefined);
-    const ask = (): ReturnType<Inquiry["askLatest"]> => inquiry.askLatest(via, last, otherOf);
+    const writer = this.#writer;
+    const last = writer.acknowledged.at(-1);
+    if (last === undefined || this.#inquiries.length === 0) return [];
+    const writeOf = (id: number): Write =>
+      writer.has(id) ? writer.writeOf(id) : { id, picked: new Map() };
+    const ask = (): Promise<Sighting[]> =>
+      Promise.all(this.#inquiries.map((it) => it.askLatest(via, last, writeOf)));
+    const isOld = ({ shown }: Sighting): boolean =>
+      shown === null ||
+      (Number(shown) < last.id && !writeOf(Number(shown)).isOpen && !this.#wasRetry);
+    const isStale = (round: readonly Sighting[]): boolean =>
+      round.every(({ answer }) => isServed(answer)) &&
+      round.some((it) => isOld(it) || it.shown !== round[0]?.shown);
+    const earlier = this.#rounds.at(-1) ?? [];
+    const hasWaited = earlier[0]?.last === `${last.id}` && isStale(earlier);
     // After an outage, a wait would count as downtime, so only a read that is known to lag gets one.
-    const untilMs = reader.now() + (this.#hasFailed && !habits.isLagging ? 0 : reader.lagMs);
-    const earlier = inquiry.answers.get(last.id);
-    const isKnownWrong = earlier && !isFailing(earlier) && !showsWrite(earlier, description);
-    let { answer, shown } = await ask();
-    const isStale = (): boolean => !isFailing(answer) && shown === undefined && !isKnownWrong;
-    while (isStale() && reader.now() < untilMs && !reader.isClosed()) {
+    const mayLag = !this.#hasFailed || this.#inquiries.some(({ habits }) => habits.isLagging);
+    const untilMs = reader.now() + (mayLag && !hasWaited ? reader.lagMs : 0);
+    let round = await ask();
+    while (isStale(round) && reader.now() < untilMs && !reader.isClosed()) {
       await reader.pause(POLL_MS);
-      ({ answer, shown } = await ask());
-      habits.isLagging ||= shown !== undefined;
+      round = await ask();
+      for (const { habits } of this.#inquiries) habits.isLagging ||= !isStale(round);
     }
-    if (shown !== undefined && shown !== last) this.#replaceable.add(shown.id);
-    if (isKnownWrong) return { answer, shown };
-    const isGone = shown === undefined && !isFailing(answer);
-    for (const { id } of isGone ? this.#undoneBy(inquiry) : [last]) inquiry.answers.set(id, answer);
-    const isWrong =
-      answer.status !== null && this.#comparisons.get(inquiry)?.findingOf(answer).fate !== "whole";
-    if (!isWrong) this.#keepQuote(inquiry, last, undefined);
-    else if (inquiry.last !== null) this.#keepQuote(inquiry, last, quote(inquiry.last, reader));
-    return { answer, shown };
+    if (JSON.stringify(round) !== JSON.stringify(earlier)) this.#rounds.push(round);
+    this.#keepQuotes(round, isStale(round));
+    return round;
   }
 
-  /** The acknowledged writes after the one that the last reply shows, or all if it shows none. */
-  #undoneBy({ last }: Inquiry): readonly Write[] {
-    const { acknowledged } = this.#writer;
-    const ids = idsIn(last?.reply?.body ?? "");
-    const shownId = Math.max(0, ...ids);
-    const later = acknowledged.findLastIndex(({ id }) => id <= shownId) + 1;
-    return acknowledged.slice(Math.min(later, acknowledged.length - 1));
+  #keepQuotes(round: readonly Sighting[], isStale: boolean): void {
+    const quotes = this.#inquiries.flatMap((inquiry, index) => {
+      const { answer, last, shown } = round[index] ?? {};
+      const comparison = this.#comparisons.get(inquiry) ?? new Comparison(inquiry.description);
+      this.#comparisons.set(inquiry, comparison);
+      const isWrong =
+        answer?.status &&
+        (comparison.findingOf(answer).fate !== "whole" || (isStale && shown !== last));
+      return isWrong && inquiry.last ? quote(inquiry.last, this.#reader) : [];
+    });
+    // A read that has failed may yet succeed, and its last reply then counts.
+    const isFinal = (id: number): boolean =>
+      this.#rounds
+        .slice(-2, -1)
+        .some((earlier) => earlier.every((it) => it.last === `${id}` && isServed(it.answer))) &&
+      this.quotes.has(id);
+    const ids = round.flatMap(({ last, shown }) => [Number(last), Number(shown ?? last)]);
+    for (const id of ids.filter((it) => this.#writer.has(it) && !isFinal(it))) {
+      this.quotes.delete(id);
+      if (quotes.length > 0 && this.quotes.size < QUOTES_MAX) this.quotes.set(id, quotes);
+    }
   }
-
-  #keepQuote({ read }: Inquiry, { id }: Write, quoted: QuotedExchange | undefined): void {
-    const others = (this.quotes.get(id) ?? []).filter(({ name }) => name !== read.name);
-    const all = quoted === undefined ? others : [...others, quoted];
-    this.quotes.delete(id);
-    if (all.length > 0 && this.quotes.size < QUOTES_MAX) this.quotes.set(id, all);
-  }
-}
-
-/** The application may still be starting. A proxy replies with 404 until it knows its backend. */
-function isFailing(answer: ReadAnswer): boolean {
-  return !isServed(answer);
 }

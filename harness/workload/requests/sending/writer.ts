@@ -12,6 +12,7 @@ import type { Clock, Ending, Endpoint, SystemSession } from "../../../rig/connec
 import { type HttpSender, requestEndpoint } from "../../clients/http.ts";
 import type { KeyValueChoice } from "../../history/choice.ts";
 import { createSlotPool, type Recorder, type Slot } from "../../history/recorder.ts";
+import { withNumbersMasked } from "../ids.ts";
 import type { Exchange } from "./exchange.ts";
 import { IN_FLIGHT, READ_TIMEOUT_MS, RETRY_MS, type Reader } from "./reader.ts";
 import type { Turns } from "./turns.ts";
@@ -53,10 +54,8 @@ export class Writer {
   readonly acknowledged: Write[] = [];
   /** When each attempt that failed has ended. */
   readonly failuresMs: number[] = [];
-  /** Set before the first write, if writes overwrite a value that a read shows. */
+  /** Set before the first write, if writes must go one at a time. */
   turns: Turns | undefined;
-  /** How many writes were acknowledged when the faults began. */
-  beforeFaults = 0;
   readonly #setting: WriterSetting;
   readonly #unacknowledged = new Map<number, Unacknowledged>();
   /** The ids that wait for a retry, in order. A deferred one has the time of its next attempt. */
@@ -85,10 +84,12 @@ export class Writer {
     return [...this.acknowledged, ...this.open];
   }
 
-  get refusedBeforeFaults(): readonly Write[] {
-    const isRefused = ({ id, isCut }: Write): boolean =>
-      !isCut && this.#unacknowledged.get(id)?.beforeFaults === "refused";
-    return this.open.filter(isRefused);
+  /** The retried writes that still fail, unless such a refusal has also come before the faults. */
+  get retriedToEnd(): readonly Write[] {
+    const isEarly = ({ id }: Write): boolean =>
+      this.#unacknowledged.get(id)?.beforeFaults === "refused";
+    const usual = new Set(this.open.filter(isEarly).map(lastRefusalOf));
+    return this.open.filter((write) => write.isRetried && !usual.has(lastRefusalOf(write)));
   }
 
   /** One of `sent`, as it is now. */
@@ -97,14 +98,21 @@ export class Writer {
     if (acknowledged !== undefined) return acknowledged;
     const open = this.#unacknowledged.get(id);
     invariant(open !== undefined, "a write that was sent is acknowledged or open");
-    const { picked, drawn, log, mayBeComplete } = open.submission;
+    const { picked, drawn, log, done, sent } = open.submission;
     const isRetried = open.isRetried === true && open.beforeFaults === undefined;
-    return { id, picked, drawn, log, isOpen: true, isCut: !mayBeComplete, isRetried };
+    return {
+      id,
+      picked,
+      drawn,
+      log,
+      isOpen: true,
+      progress: { acknowledged: done, sent: Math.max(1, sent) },
+      isRetried,
+    };
   }
 
   /** Call it when the faults begin. No fault has caused what has failed until then. */
   beginFaults(): void {
-    this.beforeFaults = this.acknowledged.length;
     this.turns?.endBaseline();
     for (const write of this.#unacknowledged.values()) {
       const last = write.submission.log.at(-1);
@@ -125,7 +133,6 @@ export class Writer {
   async sendNow(via: HttpSender, id: number): Promise<Ending> {
     const { reader } = this.#setting;
     const { application } = reader;
-    application.ledger.leaveToHistory(id);
     const earlier = this.#unacknowledged.get(id);
     const write = earlier ?? { submission: application.begin(id), retriesBesideService: 0 };
     const { submission } = write;
@@ -152,11 +159,11 @@ export class Writer {
       write.isRetried = true;
     } else if (isRefused) this.#unacknowledged.delete(id);
     this.#startLanes();
-    const isCut = failure.kind === "info" && !submission.mayBeComplete;
+    const progress = { acknowledged: submission.done, sent: submission.sent };
     const { isLoggedOut, reply } = exchange;
     const status = earlier === undefined ? undefined : reply?.status;
     const details = {
-      ...(isCut && { isCut }),
+      ...(application.file.writes.length > 1 && { progress }),
       ...(isLoggedOut && { isLoggedOut }),
       ...(status && { status }),
     };
@@ -285,6 +292,12 @@ export class Writer {
     const choice = { ...choiceOf(id), role: "load", isRetry: true } as const;
     return new Promise((ended) => slot.start(choice, session, ended));
   }
+}
+
+/** Without its numbers, such as the id and a time. */
+function lastRefusalOf({ log }: Write): string {
+  const reply = log?.at(-1)?.reply;
+  return `${reply?.status} ${withNumbersMasked(reply?.body ?? "")}`;
 }
 
 /** The header `Retry-After` of a refusal or a failure, which has seconds or a date. */

@@ -1,4 +1,4 @@
-/** Reads the `# @allow` lines of a `.http` request file: what its application does not promise. */
+/** Reads the `# @allow` and `# @ignore` lines of a request file: what its application does not promise. */
 import { LOSS_MAX_MS } from "../../../check/requests/allowances.ts";
 import type { ReadAllowances, TotalAllowance } from "../../../record/request-details.ts";
 import { readDurationWithUnit } from "../../../support/input/duration.ts";
@@ -6,7 +6,7 @@ import { parseJson } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { Block } from "./syntax.ts";
 
-/** A table or a total that a line names. */
+/** A table, a column, a path or a total that a line names. */
 export interface AllowedName {
   readonly name: string;
   readonly at: string;
@@ -26,16 +26,44 @@ const EXAMPLES =
 const FORM =
   /^(?:(duplicates|partial)|loss(?:\s*([\d.]+\s+(?:ms|s|m|min|h)\b|[-+]?[\d.]\S*))?)(?=\s|$)(.*)/i;
 const NAME = /"(?:[^"\\]|\\.)*"|(?:[^\s,"[]|\[[^\]]*\]?)+|"/g;
+/** A part of a reply, without an index or a search. */
+const PATH = /^(?!.*(?:\[\d+\]|\.\.))(?:\$(?:\.|\[\*\].|\[").|\/\w|body\/line$|Location$)/;
 
 export function allowLinesOf({ directives }: Block): readonly Line[] {
   return directives.filter(({ name }) => name === "allow");
 }
 
+/** Undefined if a quoted one is not closed. */
+function namesIn(text: string): readonly string[] | undefined {
+  const names = (text.match(NAME) ?? []).map((it) => (it.startsWith('"') ? parseJson(it) : it));
+  return names.every((name) => typeof name === "string") ? names : undefined;
+}
+
+export function ignoreLinesIn({ directives }: Block): readonly Line[] {
+  return directives.filter(({ name }) => name === "ignore");
+}
+
+/**
+ * @param isCount the names are tables and columns, which the proof looks up. Otherwise they are paths
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function ignoredNamesOf(block: Block, isCount: boolean): readonly AllowedName[] {
+  return ignoreLinesIn(block).flatMap((line) => {
+    const names = namesIn(line.text) ?? [];
+    if (names.length > 0 && (isCount || names.every((name) => PATH.test(name))))
+      return names.map((name) => ({ name, at: line.at, isOfWrite: false }));
+    const hint = isCount
+      ? "Name tables or columns, as in # @ignore sessions jobs.attempts."
+      : "Name paths of the reply, as in # @ignore $.attempts $.log[*].host. Rows have no order, so write [*] for an index.";
+    throw mistake(line, `cannot ignore "${line.text}"`, hint);
+  });
+}
+
 /** @throws HarnessError BAD_SCENARIO */
 function parse(line: Line): Allowance {
   const [matched, word = "loss", time, rest = ""] = FORM.exec(line.text) ?? [];
-  const names = (rest.match(NAME) ?? []).map((it) => (it.startsWith('"') ? parseJson(it) : it));
-  if (matched === undefined || !names.every((name) => typeof name === "string"))
+  const names = namesIn(rest);
+  if (matched === undefined || names === undefined)
     throw mistake(line, `cannot allow "${line.text}"`, EXAMPLES);
   const kind = word.toLowerCase() as Allowance["kind"];
   if (kind !== "loss" || (time === undefined && names.length > 0)) return { line, kind, names };

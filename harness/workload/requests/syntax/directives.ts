@@ -13,7 +13,7 @@ export interface NamedLine extends Line {
 }
 
 /** They change what a run checks, and no editor knows them. */
-export const CHECKING = ["expect", "undone", "allow", "retry", "total"];
+export const CHECKING = ["expect", "undone", "allow", "ignore", "retry", "total"];
 /** They have no value, and change how a request is sent. */
 export const FLAGS = ["no-redirect", "no-cookie-jar", "retry"];
 /** They only affect an editor. */
@@ -24,6 +24,7 @@ const VALUES = new Map<string, (text: string) => boolean>([
   ["expect", isRule],
   ["undone", isRule],
   ["allow", (text) => /^(?:duplicates|partial|loss\s*[\d.]+\s*[a-z]*)$/i.test(text)],
+  ["ignore", (text) => /^(?:\$[.[]|\w+\.\w)\S*$/.test(text)],
   ["total", (text) => /^\$(?:[.[]\S*)?$/.test(text)],
   ["name", (text) => /^(?:read|write|setup)(?:[-_][\w-]+)?$/i.test(text)],
   ["environment", () => false],

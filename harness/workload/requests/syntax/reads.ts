@@ -1,6 +1,12 @@
 /** Compiles the reads of a `.http` request file, and decides how each finds a write. */
 import { USUAL_STATUS } from "../../../check/requests/answers.ts";
-import { allowancesOf, allowedNamesOf, allowLinesOf } from "./allowances.ts";
+import {
+  allowancesOf,
+  allowedNamesOf,
+  allowLinesOf,
+  ignoredNamesOf,
+  ignoreLinesIn,
+} from "./allowances.ts";
 import { mistake } from "./mistake.ts";
 import { compileRequest, type Read, type Request } from "./request.ts";
 import { blocksNamedLike, nameOf } from "./roles.ts";
@@ -50,7 +56,7 @@ function compileRead(block: Block, sources: Sources, earlier: ReadonlyMap<Block,
     throw mistake(request, "a read of a file must use {{id}} or a value of the write's reply");
   const totals = totalsOf(request, isListing);
   const byReply = replies.some((source) => source === writes.at(-1)) ? "reply" : "step";
-  const ofAll = totals === "rows" ? "total" : "listing";
+  const ofAll = totals === "rows" ? "rows" : "listing";
   const by = replies.length > 0 ? byReply : isListing ? ofAll : "id";
   const allows = allowancesOf(block, writes, totals !== undefined);
   const allowedNames = [
@@ -60,8 +66,11 @@ function compileRead(block: Block, sources: Sources, earlier: ReadonlyMap<Block,
   // By its exit status alone, a command such as `test -f` tells a write from an absent one.
   const isByStatus = request.command !== undefined && !isListing;
   const rules = request.rules.map((it) => (isByStatus && it === USUAL_STATUS ? "status 0" : it));
-  const optional = { ...(allows && { allows }), ...(totals && { totals }) };
-  return { ...request, rules, name: nameOf(block), by, ownParts, allowedNames, ...optional };
+  const ignoredNames = ignoredNamesOf(block, totals === "rows");
+  const ignores = ignoredNames.length > 0 && { ignores: ignoredNames.map(({ name }) => name) };
+  const optional = { ...(allows && { allows }), ...(totals && { totals }), ...ignores };
+  const names = { allowedNames, ignoredNames };
+  return { ...request, rules, name: nameOf(block), by, ownParts, ...names, ...optional };
 }
 
 function totalsOf({ block, command }: Request, isListing: boolean): Read["totals"] {
@@ -75,7 +84,7 @@ function totalsOf({ block, command }: Request, isListing: boolean): Read["totals
 }
 
 /**
- * Refuses an `@allow` or a `@total` that would have no effect.
+ * Refuses an `@allow`, an `@ignore` or a `@total` that would have no effect.
  * @param others the requests that are sent and are no reads, with `writes` among them
  */
 export function refuseIdleLines(
@@ -85,6 +94,9 @@ export function refuseIdleLines(
 ): void {
   const [total] = others.flatMap(({ block }) => totalLinesOf(block));
   if (total !== undefined) throw mistake(total, "@total applies only to a read");
+  const [ignore] = others.flatMap(({ block }) => ignoreLinesIn(block));
+  if (ignore !== undefined)
+    throw mistake(ignore, "@ignore applies only to a read", "Put it above the read.");
   const [idle] = others
     .filter((request) => reads.length === 0 || !writes.includes(request))
     .flatMap(({ block }) => allowLinesOf(block));

@@ -46,10 +46,13 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
 }
 
 /** Until the proof, one that states an invariant counts as a listing. */
-export interface Read extends Request, Pick<ReadDescription, "name" | "by" | "allows" | "totals"> {
+export interface Read
+  extends Request,
+    Pick<ReadDescription, "name" | "by" | "allows" | "totals" | "ignores"> {
   /** What it takes from a write, also through the earlier reads whose replies it uses. */
   readonly ownParts: Template;
   readonly allowedNames: readonly AllowedName[];
+  readonly ignoredNames: readonly AllowedName[];
 }
 
 const SAME_BYTES = /^body\s+==\s+(<\s.*)/;

@@ -1,176 +1,263 @@
 /**
- * The proof of a request file's totals: it learns the step by which a write moves each of them.
- * It counts around two batches of writes, and then waits for the rows that a worker adds later. If
- * there are any, it starts again, and lets the totals rest before each count.
+ * The proof of a request file's totals. It reads them around two batches of writes at each stage, and
+ * around logins and reads. If anything moves late, it starts again, and lets the totals rest before
+ * each reading.
  */
-import { type Total, totalsOf } from "../../../check/totals/behaviour.ts";
-import { only, onlyChanged } from "../../../check/totals/periods.ts";
+import { isWithin } from "../../../check/requests/yardstick.ts";
+import { totalsOf } from "../../../check/totals/steps.ts";
+import { type Table, tablesIn } from "../../../check/totals/tables.ts";
 import { signed, typedName } from "../../../check/totals/wording.ts";
-import type { RecordedTotals } from "../../../record/totals.ts";
-import { nextId } from "../ids.ts";
+import type { RecordedTotals, Tally } from "../../../record/totals.ts";
+import { answersOf, learnRestless, learnStages, type Sample } from "../proof/stages.ts";
 import { refusal } from "../proof/transcript.ts";
-import { BURST } from "../proof/whole-writes.ts";
-import { IN_FLIGHT, LAG_MS, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
-import { type Counter, failedIn, keyOf, type Rest, type Snapshot } from "./counter.ts";
-import { type Entry, NO_TOTALS, withEntries } from "./tallies.ts";
-
-/** Totals that have not moved for this long are at rest. The read-back learns of slower workers. */
-export const QUIET_MS = 2_500;
-/** The first batch goes one write at a time. The second is larger, and goes as the load does. */
-export const FIRST_BATCH = 3;
+import { BURST, FIRST_BATCH } from "../proof/whole-writes.ts";
+import { readAfterSources } from "../sending/chained-reads.ts";
+import type { Inquiry } from "../sending/inquiry.ts";
+import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
+import { POLL_MS, quietMsOf } from "../sending/rest.ts";
+import type { Write } from "../sending/write.ts";
+import { type Counter, failedIn, keyOf, type Snapshot } from "./counter.ts";
+import { completed, type Tallies, withTally } from "./tallies.ts";
 
 /** The second batch ends after this long. */
 const BURST_MS = 1_000;
-
-export function secondBatchOf({ rate, isEmulated }: Reader): number {
-  return isEmulated === true || rate < IN_FLIGHT ? FIRST_BATCH + 1 : IN_FLIGHT;
-}
-
-/** Without writes, a total that still moves after this time never rests. */
-export function restLimitMsOf({ lagMs }: Reader): number {
-  return Math.max(lagMs, LAG_MS);
-}
+/** A batch with a write that failed says nothing, so it is sent again, one write at a time. */
+const BATCH_TRIES = 8;
 
 export class StepProof {
+  /** How long a write has taken alone. */
+  writeMs = 0;
   readonly #reader: Reader;
   readonly #counter: Counter;
-  readonly #restless = new Set<string>();
+  /** Those of the `COUNT`s. */
+  readonly #inquiries: readonly Inquiry[];
   /** How long after a batch each total has moved. */
   readonly #lagsMs = new Map<string, number>();
+  #tallies: Pick<Tallies, "recorded"> & Partial<Tallies>;
 
-  constructor(reader: Reader, counter: Counter) {
+  constructor(reader: Reader, counter: Counter, inquiries: readonly Inquiry[]) {
     this.#reader = reader;
     this.#counter = counter;
+    this.#inquiries = inquiries;
+    this.#tallies = { recorded: this.#empty };
   }
 
-  /**
-   * @returns the record, and its last count, at which the totals are at rest
-   * @throws HarnessError BAD_REQUESTS
-   */
-  async run(): Promise<{ readonly recorded: RecordedTotals; readonly last: Snapshot }> {
-    const quick = await this.#sample(0);
-    const { recorded, last } = this.#hasLateRows(quick.recorded)
-      ? await this.#sample(QUIET_MS)
-      : quick;
-    const totals = this.#totalsIn(recorded);
-    if (!this.#reader.isClosed()) for (const count of last.counts) this.#require(count, totals);
-    const lags = totals.flatMap((it) =>
-      it.step === undefined ? [] : (this.#lagsMs.get(keyOf(it)) ?? 0),
+  get #empty(): RecordedTotals {
+    const requestCount = this.#reader.application.file.writes.length;
+    return {
+      tallies: [],
+      totals: [],
+      stores: [],
+      requestCount,
+      earlierWrites: 0,
+      lagMs: 0,
+      errors: [],
+    };
+  }
+
+  get #tables(): readonly Table[] {
+    return tablesIn(this.#tallies.recorded, this.#counter.reads);
+  }
+
+  /** @throws HarnessError BAD_REQUESTS */
+  async run(): Promise<RecordedTotals> {
+    const reader = this.#reader;
+    let quietMs = 0;
+    let sample = await this.#sample(0);
+    for (const longerMs of new Set([quietMsOf(reader), reader.lagMs])) {
+      if (sample !== undefined && !this.#mayHaveMissedWork(quietMs)) break;
+      quietMs = longerMs;
+      sample = await this.#sample(quietMs);
+    }
+    const stepped = new Set(this.#tables.flatMap(({ exact }) => exact.map(keyOf)));
+    const lagMs = Math.ceil(
+      Math.max(0, ...[...this.#lagsMs].flatMap(([key, ms]) => (stepped.has(key) ? ms : []))),
     );
-    return { recorded: { ...recorded, lagMs: Math.ceil(Math.max(0, ...lags)) }, last };
+    const last = await this.#sampleRequests(sample?.young.at(-1), lagMs > 0 ? quietMs : 0);
+    if (sample === undefined || reader.isClosed()) return this.#tallies.recorded;
+    this.#require(last);
+    await learnStages({ reader, inquiries: this.#inquiries }, sample);
+    return { ...completed({ ...this.#tallies, last }, last), lagMs };
   }
 
-  /** The count with which a further run begins. */
-  async restart({ lagMs }: RecordedTotals): Promise<Snapshot> {
-    return (await this.#rest(lagMs === 0 ? 0 : QUIET_MS)).last;
+  /** Nothing follows the writes, or a table has moved with only some of them. */
+  #mayHaveMissedWork(quietMs: number): boolean {
+    const tables = this.#tables;
+    const isPatchy = ({ isTouched, totals }: Table): boolean =>
+      !isTouched &&
+      totals.some(({ proofMoves }) => proofMoves.some(({ move }) => move !== 0)) &&
+      (quietMs === 0 ||
+        totals.every(({ proofMoves }) => proofMoves.some(({ move }) => move === 0)));
+    return !tables.some(({ isTouched }) => isTouched) || tables.some(isPatchy);
   }
 
-  #totalsIn(recorded: RecordedTotals): readonly Total[] {
-    return totalsOf(onlyChanged(recorded), this.#counter.reads);
+  /** Undefined if something has moved late, although it did not wait. */
+  async #sample(quietMs: number): Promise<Sample | undefined> {
+    const reader = this.#reader;
+    const isQuick = quietMs === 0 && reader.isEmulated !== true;
+    this.#tallies = { recorded: this.#empty };
+    await this.#tally("start", quietMs);
+    const old = await this.#round(FIRST_BATCH, quietMs, quietMsOf(reader));
+    if (quietMs === 0 && this.#lagsMs.size > 0) return undefined;
+    const early = answersOf(this.#look(old), old);
+    const few = reader.isEmulated === true || reader.rate < IN_FLIGHT ? FIRST_BATCH + 1 : IN_FLIGHT;
+    const size = Math.ceil(Math.max(few, isQuick ? Math.min(BURST, reader.rate) : 0));
+    const young = await this.#round(size, quietMs, Math.min(POLL_MS, reader.lagMs));
+    this.#look([...old, ...young]);
+    return quietMs === 0 && this.#lagsMs.size > 0 ? undefined : { old, young, early };
   }
 
-  /** A total is out of proportion, but has grown enough to be a worker's. */
-  #hasLateRows(recorded: RecordedTotals): boolean {
-    return this.#totalsIn(recorded).some(({ step, proof, isOfRows }) => {
-      const growth = proof.reduce((sum, period) => sum + period.growth, 0);
-      const writes = proof.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
-      return step === undefined && (!isOfRows || Math.abs(growth) >= writes);
-    });
+  /** One batch for each stage. The first round goes one write at a time, and the second as the load does. */
+  async #round(size: number, quietMs: number, lastQuietMs: number): Promise<readonly Write[]> {
+    const reader = this.#reader;
+    const { file, ledger } = reader.application;
+    const all: Write[] = [];
+    for (let stage = 1; stage <= file.writes.length; stage += 1) {
+      const isWhole = stage === file.writes.length;
+      const least = Math.min(size, FIRST_BATCH + 1);
+      for (let tries = 1; !reader.isClosed(); tries += 1) {
+        const [beganAtMs, known] = [reader.now(), ledger.writes.size];
+        const count = tries === 1 && isWhole && size > FIRST_BATCH ? size : 0;
+        const together = await writeTogether(reader, count, beganAtMs + BURST_MS);
+        const writes = [
+          ...together,
+          ...(await writeSome(reader, least - together.length, undefined, stage)),
+        ];
+        if (count === 0) this.writeMs = (reader.now() - beganAtMs) / least;
+        const isClean = writes.length >= least && writes.length === ledger.writes.size - known;
+        await this.#tally(
+          isClean ? "proof" : "start",
+          isWhole ? Math.max(quietMs, lastQuietMs) : quietMs,
+        );
+        all.push(...writes);
+        if (isClean) break;
+        if (tries < BATCH_TRIES) continue;
+        const why = `${file.write.at}: without any fault, the application does not acknowledge ${least} writes in a row`;
+        throw refusal(reader, why, [], "Totals need that, to learn what one write adds.");
+      }
+    }
+    return all;
   }
 
-  async #sample(quietMs: number): Promise<{ recorded: RecordedTotals; last: Snapshot }> {
+  /** Logins and reads may leave rows too. @returns the last reading */
+  async #sampleRequests(write: Write | undefined, quietMs: number): Promise<Snapshot> {
     const reader = this.#reader;
     const { application, via } = reader;
-    const { writes, reads } = application.file;
-    const entries: Entry[] = [];
-    const count = async (after: Entry[0], forMs = quietMs): Promise<Snapshot> => {
-      const { last } = await this.#rest(forMs);
-      entries.push([after, last]);
-      return last;
-    };
-    await count("start");
-    const [first] = await writeSome(reader, FIRST_BATCH);
-    await count("writes");
-    const retriedFrom = writes.findIndex(({ flags }) => flags.includes("retry"));
-    if (first !== undefined && retriedFrom >= 0 && reads.some(({ totals }) => totals === "rows")) {
-      const { id, drawn = new Map(), picked } = first;
-      const again = { ...application.begin(id), drawn, picked: new Map(picked), done: retriedFrom };
-      await application.submit(via, again, retriedFrom + 1);
-      await count("repeat");
+    const { reads } = application.file;
+    const kinds = [
+      ...(reads.some(({ totals }) => Array.isArray(totals))
+        ? [() => this.#counter.snapshot()]
+        : []),
+      ...(application.hasLogin ? [() => application.renewLogin(via)] : []),
+      ...reads.flatMap((read) =>
+        read.totals || !write ? [] : () => readAfterSources(reader, read, write),
+      ),
+    ];
+    const writes = write === undefined ? [] : [write];
+    const seen = [answersOf(this.#inquiries, writes)];
+    for (const count of [1, 2]) {
+      for (const send of kinds) {
+        for (let sent = 0; sent < count; sent += 1) await send();
+        await this.#tally("proof", count === 2 && send === kinds.at(-1) ? quietMs : 0);
+      }
+      seen.push(answersOf(this.#look(writes), writes));
     }
-    for (let requests = 1; requests < writes.length; requests += 1) {
-      await application.submit(via, application.begin(nextId()), requests);
-      await count("cut");
-    }
-    // The more writes are exact now, the less a fault's lasting damage can pass for chance.
-    const isLarge = quietMs === 0 && reader.isEmulated !== true;
-    const size = Math.max(secondBatchOf(reader), isLarge ? Math.min(BURST, 2 * reader.rate) : 0);
-    const { acknowledged } = await writeTogether(reader, Math.ceil(size), reader.now() + BURST_MS);
-    // An application may refuse most writes that come at once.
-    await writeSome(reader, FIRST_BATCH + 1 - acknowledged.length);
-    let last = await count("writes", QUIET_MS);
-    if (this.#totalsIn(withEntries(NO_TOTALS, entries)).length === 0) {
-      // All of the write's work may be a slow worker's.
-      entries.pop();
-      last = await count("writes", reader.lagMs);
-    }
-    return { recorded: withEntries(NO_TOTALS, entries), last };
+    for (const inquiry of this.#inquiries) learnRestless(inquiry, seen, "some");
+    return this.#tallies.last ?? this.#counter.snapshot();
+  }
+
+  /** Gives the `COUNT`s the rows of these writes in the last reading. */
+  #look(writes: readonly Write[]): readonly Inquiry[] {
+    for (const { read, exchange } of this.#tallies.last?.counts ?? [])
+      this.#inquiries.find((inquiry) => inquiry.read === read)?.take(exchange, writes);
+    return this.#inquiries;
   }
 
   /** @throws HarnessError BAD_REQUESTS if a read keeps failing */
-  async #rest(quietMs: number): Promise<Rest> {
-    const reader = this.#reader;
-    const beganAtMs = reader.now();
-    const untilMs = beganAtMs + quietMs + restLimitMsOf(reader);
-    const rest = await this.#counter.awaitRest({ quietMs, untilMs, ignored: this.#restless });
-    for (const [key, atMs] of rest.movedAtMs) {
-      if (atMs + quietMs > rest.last.atMs) this.#restless.add(key);
-      this.#lagsMs.set(key, Math.max(atMs - beganAtMs, this.#lagsMs.get(key) ?? 0));
-    }
-    const failed = failedIn(rest.last);
-    if (failed === undefined || reader.isClosed()) return rest;
-    const { read, exchange, error } = failed;
-    const why = `${read.at}: ${read.name} gives no numbers before any fault (${error})`;
-    const hint =
-      read.totals === "rows" ? "Check the service." : "Correct the request or its @total.";
-    throw refusal(reader, why, [exchange], hint);
+  async #tally(after: Tally["after"], quietMs: number): Promise<void> {
+    const { last, lagsMs } = await this.#counter.awaitRest(quietMs);
+    for (const [key, lagMs] of lagsMs)
+      this.#lagsMs.set(key, Math.max(lagMs, this.#lagsMs.get(key) ?? 0));
+    requireNumbers(this.#reader, last);
+    this.#tallies = withTally(this.#tallies, after, last);
   }
 
-  #require({ read, exchange, numbers }: Snapshot["counts"][number], all: readonly Total[]): void {
+  #require({ counts }: Snapshot): void {
     const reader = this.#reader;
-    const own = all.filter((total) => total.read === read.name);
-    const stated = read.totals === "rows" ? [] : (read.totals ?? []);
-    const uneven = stated.find((path) => own.find(({ name }) => name === path)?.step === undefined);
-    if (uneven !== undefined) {
-      const batches = only("writes", own.find(({ name }) => name === uneven)?.proof ?? []);
-      const seen = batches.map((it) => `${signed(it.growth)} for ${it.acknowledged} writes`);
-      const why = `${read.at}: writes do not move ${uneven} by the same step (${seen.join(", then ") || "it does not change"})`;
-      const hint =
-        "Let each write change it by one fixed amount, and let nothing else change it. The reply must not come from a cache.";
-      throw refusal(reader, why, [exchange], hint);
-    }
-    if (read.totals === "rows" && numbers.size === 0) {
-      const why = `${read.at}: ${read.name} finds no table and no folder, even after the first writes`;
-      throw refusal(reader, why, [exchange], "Correct the service or the path.");
-    }
-  }
-}
-
-/**
- * An `@allow` for a table that no read counts would allow nothing.
- * @throws HarnessError BAD_REQUESTS
- */
-export function requireAllowedNames(reader: Reader, { counts }: Snapshot): void {
-  for (const { read } of counts)
-    for (const { name, at, isOfWrite } of read.allowedNames) {
-      const searched = counts.filter((count) => isOfWrite || count.read === read);
-      if (searched.some(({ numbers }) => numbers.has(name))) continue;
-      const why = `${at}: ${isOfWrite ? "no read has a" : `${read.name} has no`} table or total named ${typedName(name)}`;
+    const tables = this.#tables;
+    for (const { read, exchange, tables: names } of counts) {
+      const own = tables.filter((table) => table.read === read);
+      const stated = read.totals === "rows" ? [] : (read.totals ?? []);
+      const uneven = stated.find(
+        (path) => !own.some(({ name, isTouched }) => name === path && isTouched),
+      );
+      if (uneven !== undefined) {
+        const total = totalsOf(this.#tallies.recorded).find(
+          (it) => it.read === read.name && it.name === uneven,
+        );
+        const seen = total?.proofMoves.map((it) => `${signed(it.move)} for ${it.writes} writes`);
+        const why = `${read.at}: writes do not move ${uneven} by the same step (${seen?.join(", then ") ?? "it does not change"})`;
+        const hint =
+          "Let each write change it by one fixed amount, and let nothing else change it. The reply must not come from a cache.";
+        throw refusal(reader, why, [exchange], hint);
+      }
+      if (read.totals === "rows" && names.size === 0) {
+        const why = `${read.at}: ${read.name} finds no table and no folder, even after the first writes`;
+        throw refusal(reader, why, [exchange], "Correct the service or the path.");
+      }
+      const isShrinking = ({ others, allows }: Table): boolean =>
+        allows.lossMs !== Number.POSITIVE_INFINITY &&
+        others?.steps === undefined &&
+        Boolean(others?.moves.some((move) => move < 0));
+      const shrinking = own.filter(isShrinking).map(({ name }) => typedName(name));
+      if (shrinking.length === 0) continue;
+      const why = `${read.at}: without any fault, rows vanish from ${shrinking.join(", ")}`;
       throw refusal(
         reader,
         why,
-        searched.map(({ exchange }) => exchange),
-        "Correct the name.",
+        [],
+        `If that is intended, put this line above ${read.name}: # @allow loss ${shrinking.join(" ")}`,
       );
     }
+    requireNames(reader, counts);
+  }
+}
+
+/** @throws HarnessError BAD_REQUESTS if a read has failed */
+export function requireNumbers(reader: Reader, snapshot: Snapshot): void {
+  const failed = failedIn(snapshot);
+  if (failed === undefined || reader.isClosed()) return;
+  const { read, exchange, error } = failed;
+  const why = `${read.at}: ${read.name} gives no numbers before any fault (${error})`;
+  const hint =
+    read.totals === "rows"
+      ? "Check the service. If it needs no count, remove the request, or replace it by an EXEC."
+      : "Correct the request or its @total.";
+  throw refusal(reader, why, [exchange], hint);
+}
+
+/** A line for a table or a column that no read has would accept nothing. */
+function requireNames(reader: Reader, counts: Snapshot["counts"]): void {
+  const has = ({ read, tables }: Snapshot["counts"][number], name: string): boolean =>
+    read.totals === "rows" ? tables.has(name) : Boolean(read.totals?.includes(name));
+  for (const count of counts) {
+    const { read, tables } = count;
+    const isColumn = (name: string): boolean =>
+      [...tables].some(([table, columns]) =>
+        columns.some((column) => isWithin(name, table + column)),
+      );
+    const unknown = [
+      ...read.allowedNames.filter(
+        ({ name, isOfWrite }) => !(isOfWrite ? counts : [count]).some((it) => has(it, name)),
+      ),
+      ...read.ignoredNames.filter(
+        ({ name }) => read.totals === "rows" && !has(count, name) && !isColumn(name),
+      ),
+    ];
+    const [first] = unknown;
+    if (first === undefined) continue;
+    const what = read.ignoredNames.includes(first) ? "table or column" : "table or total";
+    const why = `${first.at}: ${first.isOfWrite ? "no read has a" : `${read.name} has no`} ${what} named ${typedName(first.name)}`;
+    throw refusal(reader, why, [count.exchange], "Correct the name.");
+  }
 }

@@ -1,74 +1,185 @@
-/** The totals of one load, from their proof to their record. load.ts calls it at each stage. */
-import { storedOf } from "../../../check/requests/writes.ts";
-import type { LoadWrite } from "../../../check/totals/findings.ts";
-import type { ReadBack } from "../read-back/final-reads.ts";
-import { quote } from "../sending/quotes.ts";
-import type { Reader } from "../sending/reader.ts";
-import type { Write } from "../sending/write.ts";
-import { Counter, type Snapshot } from "./counter.ts";
-import { type FinalSetting, FinalTotals } from "./final-totals.ts";
-import { requireAllowedNames, StepProof } from "./learn-steps.ts";
+/** The totals of one run, from the reading with which it begins to their record. */
+import { type Evidence, type Findings, findingsOf } from "../../../check/totals/findings.ts";
+import { outagesOf } from "../../../check/totals/outages.ts";
+import { mayBecome, stepOf, type Total } from "../../../check/totals/steps.ts";
+import { keyOf as keyOfTable, strictOf, tablesIn } from "../../../check/totals/tables.ts";
+import type { RecordedTotals, Tally } from "../../../record/totals.ts";
+import { FIRST_BATCH } from "../proof/whole-writes.ts";
+import { type Reader, writeSome } from "../sending/reader.ts";
+import { POLL_MS, quietMsOf } from "../sending/rest.ts";
+import { Counter, failedIn, keyOf, movesBetween, type Snapshot } from "./counter.ts";
+import { requireNumbers } from "./learn-steps.ts";
+import { completed, type Tallies, withTally } from "./tallies.ts";
 
-/** A count of a large database may take long, and far longer under an emulator. */
-export const COUNT_TIMEOUT_MS = 120_000;
+/** A Unix time is above this, and no amount that writes add up to. */
+const TIME_MIN = 1e9;
 
 export class LoadTotals {
   readonly #reader: Reader;
   readonly #counter: Counter;
-  #start: Snapshot | undefined;
-  #beforeLoad: number | undefined;
+  readonly start: Snapshot;
+  #tallies: Tallies;
+  /** The latest reading after the load, which is not yet among the tallies. */
+  #end: Snapshot | undefined;
+  /** The ledger's count of requests at the last reading between two writes. */
+  #sentAtReading = 0;
+  /** While an outage is not accounted for: when the totals are read next, and the pause after that. */
+  #due: { readonly atMs: number; readonly pauseMs: number } | undefined;
 
-  /** @param counting the same reader with `COUNT_TIMEOUT_MS` */
-  constructor(reader: Reader, counting: Reader) {
+  private constructor(reader: Reader, counter: Counter, tallies: Tallies) {
     this.#reader = reader;
-    this.#counter = new Counter(counting);
+    this.#counter = counter;
+    this.#tallies = tallies;
+    this.start = tallies.last;
   }
 
-  /** @throws HarnessError BAD_REQUESTS */
-  async learn(): Promise<void> {
+  /**
+   * Undefined for a file without totals.
+   * @param writesBefore how many writes the ledger had when this run's proof began
+   * @throws HarnessError BAD_REQUESTS
+   */
+  static async begin(reader: Reader, writesBefore: number): Promise<LoadTotals | undefined> {
+    const { lessons, ledger } = reader.application;
+    const proof = lessons.totals;
+    if (proof === undefined) return undefined;
+    const counter = new Counter(reader);
+    const { last } = await counter.awaitRest(proof.lagMs === 0 ? 0 : quietMsOf(reader));
+    requireNumbers(reader, last);
+    const recent = [...ledger.writes.values()].slice(writesBefore);
+    const earlierWrites = recent.filter(
+      (it) => it.progress.acknowledged === proof.requestCount,
+    ).length;
+    const tallies = withTally({ recorded: { ...proof, earlierWrites } }, "start", last);
+    return new LoadTotals(reader, counter, tallies);
+  }
+
+  get recorded(): RecordedTotals {
+    return completed(this.#with("end", this.#end ?? this.#tallies.last), this.start);
+  }
+
+  findingsBy(evidence: Evidence): Findings {
+    return findingsOf(this.recorded, this.#counter.reads, evidence);
+  }
+
+  /**
+   * Where writes go one at a time, call it before each. It reads the totals after a write that has
+   * failed, and after the next that succeeds. While they are wrong, it reads them less and less often.
+   *
+   * @returns undefined if no reading is due. Otherwise it resolves to the error, if there is one
+   */
+  readIfDue(via: Reader["via"], hasFailed: boolean): Promise<string | undefined> | undefined {
     const reader = this.#reader;
-    const { application } = reader;
-    if (this.#counter.reads.length === 0) return;
-    const { recorded, last } = await new StepProof(reader, this.#counter).run();
-    if (!reader.isClosed()) requireAllowedNames(reader, last);
-    application.lessons.totals = recorded;
-    this.#start = last;
-    for (const { read, exchange } of last.counts) {
-      const habits = application.habitsOf(read);
-      const notes = { ...habits.description.notes, example: quote(exchange, reader) };
-      habits.description = { ...habits.description, notes };
+    const { sent } = reader.application.ledger;
+    const isDue = hasFailed || reader.now() >= (this.#due?.atMs ?? Number.POSITIVE_INFINITY);
+    return isDue && sent > this.#sentAtReading ? this.#readOutage(via, hasFailed) : undefined;
+  }
+
+  async #readOutage(via: Reader["via"], hasFailed: boolean): Promise<string | undefined> {
+    const reader = this.#reader;
+    const outagesAt = (snapshot: Snapshot): ReturnType<typeof outagesOf> => {
+      const { recorded } = this.#with("outage", snapshot);
+      return outagesOf(recorded, strictOf(tablesIn(recorded, this.#counter.reads)));
+    };
+    let snapshot = await this.#counter.snapshot(via);
+    const fits = (it: Snapshot): boolean => hasFailed && !outagesAt(it).isApart;
+    if (this.#tallies.recorded.lagMs > 0 && !failedIn(snapshot) && !fits(snapshot))
+      snapshot = (await this.#counter.awaitRest(quietMsOf(reader), fits)).last;
+    const failed = failedIn(snapshot);
+    if (failed !== undefined) return failed.error;
+    const pauseMs = hasFailed ? 0 : Math.max(POLL_MS, 2 * (this.#due?.pauseMs ?? 0));
+    this.#due = outagesAt(snapshot).isClosed
+      ? undefined
+      : { atMs: reader.now() + pauseMs, pauseMs };
+    this.#tallies = this.#with("outage", snapshot);
+    this.#sentAtReading = reader.application.ledger.sent;
+    return undefined;
+  }
+
+  /** Call it before the read-back's own writes. */
+  async endLoad(): Promise<void> {
+    const snapshot = await this.#counter.snapshot();
+    if (!failedIn(snapshot)) this.#tallies = this.#with("load", snapshot);
+  }
+
+  /** Undefined if nothing was sent since the last reading, and this one is the same or has failed. */
+  async read(): Promise<Snapshot | undefined> {
+    const snapshot = await this.#counter.snapshot();
+    const earlier = this.#end;
+    const isIdle =
+      earlier !== undefined &&
+      !failedIn(earlier) &&
+      [...snapshot.writes].every(([id, it]) => earlier.writes.get(id) === it);
+    const isSame = isIdle && movesBetween(earlier, snapshot).size === 0;
+    // The reads in between count too.
+    if (!isIdle || !failedIn(snapshot)) this.#end = snapshot;
+    return isSame ? undefined : snapshot;
+  }
+
+  /**
+   * Learns the steps of work that has outlasted the proof, from new writes.
+   * @returns whether it has sent any
+   */
+  async learnSlowWork(
+    evidence: Evidence,
+    drainMs: number,
+    onProgress: (line: string) => void,
+  ): Promise<boolean> {
+    const reader = this.#reader;
+    const slow = this.#slowIn(evidence);
+    if (slow.size === 0 || this.#end === undefined) return false;
+    onProgress("sending new writes, since some totals have moved only after the proof");
+    const quietMs = quietMsOf(reader);
+    for (const size of [1, FIRST_BATCH, FIRST_BATCH + 1]) {
+      const before: Snapshot = this.#end;
+      const { length } = await writeSome(reader, size);
+      const isDone = (snapshot: Snapshot): boolean => {
+        const moves = movesBetween(before, snapshot);
+        return [...slow].every(([key, step]) =>
+          step === undefined ? moves.has(key) : moves.get(key) === step * length,
+        );
+      };
+      const { last: moved } = await this.#counter.awaitRest(drainMs, isDone);
+      const hasMoved = [...movesBetween(before, moved).keys()].some((key) => slow.has(key));
+      this.#end = hasMoved ? (await this.#counter.awaitRest(quietMs)).last : moved;
+      if (failedIn(this.#end) || !hasMoved) break;
+      // The first write only waits for the load's last ones.
+      this.#tallies = this.#with(size === 1 ? "end" : "late", this.#end);
     }
+    this.#end = undefined;
+    return true;
   }
 
-  /** Takes the count with which this run begins, unless its own proof has. */
-  async start(): Promise<void> {
-    const { totals } = this.#reader.application.lessons;
-    if (totals === undefined) return;
-    this.#start ??= await new StepProof(this.#reader, this.#counter).restart(totals);
+  /** The keys of the totals that slow work would explain, each with its step if that is known. */
+  #slowIn(evidence: Evidence): ReadonlyMap<string, number | undefined> {
+    const { tables, findings, whole, recorded } = this.findingsBy(evidence);
+    const { earlierWrites, requestCount } = recorded;
+    const valueOf = (total: Total): number =>
+      Math.max(...this.start.counts.map(({ numbers }) => Math.abs(numbers.get(keyOf(total)) ?? 0)));
+    const hasGrown = (total: Total): boolean =>
+      (total.measure === "rows"
+        ? total.moved
+        : total.measure === "sum" && valueOf(total) < TIME_MIN
+          ? Math.abs(total.moved)
+          : 0) >= Math.max(earlierWrites, FIRST_BATCH) &&
+      total.steps !== undefined &&
+      [...total.steps.values()].every((step) => step === 0);
+    const grown = tables
+      .filter(
+        ({ isTouched, read, name }) =>
+          !isTouched && !evidence.tables.has(keyOfTable(read.name, name)),
+      )
+      .flatMap(({ totals }) => totals.filter(hasGrown).slice(0, 1));
+    const changed = findings.flatMap(({ total, kind, moved, expected }) => {
+      const step = stepOf(total, requestCount);
+      const late = step + (moved - expected) / (whole + earlierWrites);
+      const isPossible = kind === "sum" && mayBecome(total, step, late);
+      if (!isPossible || !(Number.isInteger(late) || step === 0)) return [];
+      return [[keyOf(total), step === 0 ? undefined : late] as const];
+    });
+    return new Map([...grown.map((total) => [keyOf(total), undefined] as const), ...changed]);
   }
 
-  /** Call it with each write of the load. */
-  noteLoad(): void {
-    if (this.#start === undefined) return;
-    const { ledger } = this.#reader.application;
-    this.#beforeLoad ??= ledger.counts.acknowledged - this.#start.writes.acknowledged;
+  #with(after: Tally["after"], snapshot: Snapshot): Tallies {
+    return withTally(this.#tallies, after, snapshot);
   }
-
-  /** Undefined for a file without totals. */
-  finalOf(
-    setting: Omit<FinalSetting, "reader" | "counter" | "proof" | "start" | "beforeLoad">,
-  ): FinalTotals | undefined {
-    const { totals: proof } = this.#reader.application.lessons;
-    const start = this.#start;
-    if (proof === undefined || start === undefined) return undefined;
-    const own = { reader: this.#reader, counter: this.#counter, beforeLoad: this.#beforeLoad ?? 0 };
-    return new FinalTotals({ ...setting, ...own, proof, start });
-  }
-}
-
-/** The client does not know the faults, so it waits for a write of any age. */
-export function asLoadWrite(write: Write, done: ReadBack): LoadWrite {
-  const { isOpen = false, isCut = false, isRetried = false } = write;
-  const state = { isAcknowledged: !isOpen, isCut };
-  return { ...state, isRetried, stored: storedOf(state, done.readingsOf(write)), ageMs: undefined };
 }

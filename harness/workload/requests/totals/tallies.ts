@@ -1,50 +1,58 @@
 /** Turns readings of a request file's totals into their record. */
-import type { RecordedTotals, Tally, WriteCounts } from "../../../record/totals.ts";
-import { keyOf, type Snapshot } from "./counter.ts";
+import type { RecordedTotals, Tally } from "../../../record/totals.ts";
+import { keyOf, movesBetween, nameOfKey, type Snapshot } from "./counter.ts";
 
-export type Entry = readonly [after: Tally["after"], snapshot: Snapshot];
-
-export const NO_TOTALS: RecordedTotals = {
-  tallies: [],
-  totals: [],
-  beforeLoad: 0,
-  lagMs: 0,
-  errors: [],
-};
-
-function between(before: WriteCounts, after: WriteCounts): WriteCounts {
-  return {
-    acknowledged: after.acknowledged - before.acknowledged,
-    open: after.open - before.open,
-    cut: after.cut - before.cut,
-  };
+/** The record so far, and the reading with which it ends. */
+export interface Tallies {
+  readonly recorded: RecordedTotals;
+  readonly last: Snapshot;
 }
 
-/** @param entries the first must be a `start` */
-export function withEntries(earlier: RecordedTotals, entries: readonly Entry[]): RecordedTotals {
-  const tallies = entries.map(([after, { writes }], index) => {
-    const previous = entries.slice(0, index).findLast(([kind]) => kind !== "sent");
-    const before = after === "start" || after === "sent" ? undefined : previous?.[1].writes;
-    if (index + earlier.tallies.length === 0) return { after, ...writes };
-    return { after, ...between(before ?? writes, writes) };
+/** @param earlier its `last` is undefined if the record comes from an earlier run */
+export function withTally(
+  earlier: Pick<Tallies, "recorded"> & Partial<Tallies>,
+  after: Tally["after"],
+  snapshot: Snapshot,
+): Tallies {
+  const { recorded } = earlier;
+  const before = after === "start" ? snapshot : (earlier.last ?? snapshot);
+  const moves = movesBetween(before, snapshot);
+  const writes = [...snapshot.writes.values()]
+    .filter((write) => before.writes.get(write.id) !== write)
+    .map(({ id, progress }) => [`${id}`, progress.acknowledged, progress.sent] as const);
+  const requests = [...snapshot.requests].flatMap(([kind, [succeeded, sent]]) => {
+    const [hadSucceeded, wereSent] = before.requests.get(kind) ?? [0, 0];
+    return sent === wereSent ? [] : [[kind, succeeded - hadSucceeded, sent - wereSent] as const];
   });
-  const seen = entries.flatMap(([, { counts }]) =>
-    counts.flatMap(({ read, numbers }) =>
-      // A table that does not exist yet has no rows.
-      [...numbers.keys()].map((name) => ({
-        read: read.name,
-        name,
-        values: earlier.tallies.map(() => 0),
-      })),
-    ),
-  );
-  const known = new Map([...seen, ...earlier.totals].map((total) => [keyOf(total), total]));
-  const totals = [...known.values()].map((total) => {
-    const values = entries.map(([, { counts }]) => {
-      const count = counts.find(({ read }) => read.name === total.read);
-      return count === undefined || count.error ? null : (count.numbers.get(total.name) ?? 0);
-    });
-    return { ...total, values: [...total.values, ...values] };
+  const known = new Set(recorded.totals.map(keyOf));
+  const added = [...moves.keys()]
+    .filter((key) => !known.has(key))
+    .map((key) => ({ ...nameOfKey(key), moves: recorded.tallies.map(() => 0) }));
+  const totals = [...recorded.totals, ...added].map((total) => ({
+    ...total,
+    moves: [...total.moves, moves.get(keyOf(total)) ?? 0],
+  }));
+  const tallies = [...recorded.tallies, { after, writes, requests }];
+  return { recorded: { ...recorded, tallies, totals }, last: snapshot };
+}
+
+/** Adds the tables that have moved, and the errors of the last reading. */
+export function completed({ recorded, last }: Tallies, start: Snapshot): RecordedTotals {
+  const stores = start.counts.flatMap(({ read, numbers, tables }, index) => {
+    const all = new Map([...tables, ...(last.counts[index]?.tables ?? [])]);
+    const moved = new Set(recorded.totals.flatMap((it) => (it.read === read.name ? it.name : [])));
+    const described = [...moved].sort().map((name) => ({
+      name,
+      rows: numbers.get(keyOf({ read: read.name, name, measure: "rows" })) ?? 0,
+      columns: all.get(name) ?? [],
+    }));
+    return read.totals === "rows"
+      ? { read: read.name, tableCount: all.size, tables: described }
+      : [];
   });
-  return { ...earlier, tallies: [...earlier.tallies, ...tallies], totals };
+  const errors = last.counts.flatMap(({ read, exchange, error }) => {
+    const hasReply = read.totals !== "rows" && exchange.reply !== null && !exchange.isLoggedOut;
+    return error === undefined ? [] : { read: read.name, error, hasReply };
+  });
+  return { ...recorded, stores, errors };
 }

@@ -17,20 +17,15 @@ const READ: ReadDescription = {
   at: "requests.http:8",
   by: "id",
   expects: ["2xx"],
-  proof: {
-    whole: [whole],
-    young: [],
-    unwritten: [{ status: 404, holds: [false], values: [] }],
-    cut: [],
-  },
-  controls: { ...NO_CONTROLS, fresh: [whole] },
+  proof: { stages: [[{ status: 404, holds: [false], values: [] }], [whole]], before: {} },
+  controls: { ...NO_CONTROLS, fresh: [[], [whole]] },
   answers: { 7: whole },
   notes: {},
 };
 const packed = packReads([READ]);
 
 function stored(parts: typeof packed) {
-  const readBack = { ...parts, refusals: [], retriedToEnd: ["7"], readAt: 3, exchanges: {} };
+  const readBack = { ...parts, write: [], ownWrites: [], retriedToEnd: ["7"], readAt: 3, exchanges: {} };
   const write = { type: "invoke", f: "write", key: "7", value: "7", role: "load" } as const;
   const read = {
     type: "invoke",
@@ -42,7 +37,7 @@ function stored(parts: typeof packed) {
   const lines: readonly HistoryLine[] = [
     { type: "header", schema: 3, scenario: "mine", seed: 1 },
     { ...write, at: 1, process: 1, op: 1, isRetry: true },
-    { type: "info", at: 2, process: 1, op: 1, error: "423", details: { isCut: true, status: 423 } },
+    { type: "info", at: 2, process: 1, op: 1, error: "423", details: { progress: { acknowledged: 1, sent: 2 }, status: 423 } },
     { ...read, at: 3, process: 2, op: 2 },
     { type: "ok", at: 4, process: 2, op: 2, value: null, details: { readBack } },
   ];

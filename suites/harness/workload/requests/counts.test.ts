@@ -1,224 +1,294 @@
-/** `COUNT`: what a fault has done to the tables fails, and what happens without one does not. */
-import t from "tap";
+/** What `COUNT` decides: by the rows that hold each id, and by what whole writes add up to. */
+import t, { type Test } from "tap";
+import { withLinesOf } from "./shop.ts";
 import { COUNTED, counting, Store } from "./store.ts";
 
-const allowing = (line: string | undefined, text = COUNTED) =>
-  text.replace("COUNT db", `${line}\nCOUNT db`);
+t.setTimeout(300_000);
 const RETRIED = COUNTED.replace("POST", "# @retry\nPOST");
+const FAILS = /^fail/;
+type Load = Awaited<ReturnType<typeof counting>>;
+type Plot = (store: Store, load: Load) => unknown;
 
-await t.test("a correct application passes, and the proof prints its steps", async (t) => {
-  const store = new Store();
-  store.tick = () => store.tables.set("sessions", Math.ceil(store.ids.size / 10));
-  const load = await counting(t, store);
-  store.interrupt({});
-  store.interrupt({});
-  store.interrupt({ orders: 1, lines: 2 });
+function above(line: string, file = COUNTED): string {
+  return file.replace("COUNT", `${line}\nCOUNT`);
+}
+
+async function judged(t: Test, store: Store, plot: Plot, file = COUNTED) {
+  const load = await counting(t, store, file);
+  await plot(store, load);
   await load.crash();
+  load.pass(30_000);
   const result = await load.judge();
-  t.match(load.purposes[0], /checks what each write adds: lines \+2, orders \+1$/);
-  t.match(
-    result.durability,
-    /^pass: none of \d+ acknowledged writes missing from lines and orders/,
-  );
-  t.match(result.durability, "a total alone could miss up to 2 lost writes");
-  t.match(result.duplicates, "a total alone could take up to 1 copy");
-  t.match(result.durability, "not checked: sessions (not in proportion to the writes)");
-  t.match(result.atomicity, /^pass: none half done: lines and orders have \d+ writes$/);
-  t.match(result.duplicates, /^pass: no more than the \d+ writes sent/);
-  t.ok(load.provedMs <= 3_000, "the proof waits once");
-  t.equal(load.skippedMs(), 5_000, "and the read-back not at all");
-  t.equal(store.repeatedFaults, 0);
-});
+  const checks = [result.durability, result.atomicity, result.duplicates];
+  const verdict = ["fail", "unknown"].find((it) => checks.some((check) => check?.startsWith(it)));
+  const lines = withLinesOf(result.stories, "").trim();
+  return { ...result, verdict: verdict ?? "pass", lines, purposes: load.purposes };
+}
 
-await t.test("a half-done write fails, and passes with the printed line", async (t) => {
-  const judge = async (text: string) => {
-    const store = new Store({ posts: 1, terms: 1, meta: 2 });
-    const load = await counting(t, store, text);
-    store.interrupt({ posts: 1 });
-    store.interrupt({ posts: 1, terms: 1 });
-    await load.crash();
-    return load.judge();
-  };
-  const { atomicity, durability, stories } = await judge(COUNTED);
-  t.match(
-    atomicity,
-    /^fail: at least 2 writes half done: posts has 30 writes, terms 29, and meta 28$/,
-  );
-  t.match(durability, /^pass/);
-  t.match(stories[0]?.remedy, "Counts cannot tell");
-  t.equal(stories[0]?.allow?.line, "# @allow partial posts terms");
-  const allowed = await judge(allowing(stories[0]?.allow?.line));
-  t.match(allowed.atomicity, /^pass: meta has 28 writes; @allow accepts that posts has/);
-  t.match((await judge(allowing("# @allow partial posts"))).atomicity, /^fail/);
-});
+/** An order with its id, and one more part that `rest` adds. */
+function ordering(rest: (store: Store, id: string) => unknown): Store {
+  return new Store((store, id) => {
+    if (store.rowsOf("orders", id).length === 0) store.insert("orders", { ref: id });
+    rest(store, id);
+  });
+}
 
-await t.test("one table shows a half-done write if its rows are no multiple", async (t) => {
-  const store = new Store({ lines: 3 });
-  const load = await counting(t, store);
-  store.interrupt({ lines: 2 });
-  await load.crash();
-  t.match((await load.judge()).atomicity, /^fail: .* lines has \d+\.67 writes/);
-});
+const charging = () => ordering((store) => store.insert("charges", { cents: 100 }));
+const withoutIds = () =>
+  new Store((store) => {
+    store.insert("orders", { item: "tea" });
+    store.insert("cards", { item: "tea" });
+  });
 
-await t.test("tables that have lost writes are not compared, and the result says so", async (t) => {
+await t.test("a pass says what it has covered, and keeps none of the other data", async (t) => {
   const store = new Store();
   const load = await counting(t, store);
-  store.interrupt({});
-  for (const [table, rows] of Object.entries({ orders: 5, lines: 10 }))
-    store.tables.set(table, Number(store.tables.get(table)) - rows);
+  store.interrupt(store.write);
+  store.interrupt();
+  store.restart = () => store.insert("starts", { host: "secret-host" });
   await load.crash();
-  const { durability, atomicity } = await load.judge();
-  t.match(durability, /^fail/);
-  t.match(atomicity, "a total with lost or doubled writes is not compared");
+  t.same(load.purposes, [
+    "read-tables (a.http:5) checks each write's rows in orders; checks what each write adds: lines +2",
+  ]);
+  t.match(await load.judge(), {
+    lost: 0,
+    durability:
+      /^pass: 25 of 25 .* from orders; none of \d+ acknowledged writes missing from lines$/,
+    atomicity: /^pass: 2 unacknowledged writes, .* 1 whole, 1 absent/,
+    coverage: {
+      write: [{ request: "POST http://cluster/orders/{{id}}", at: "a.http:2" }],
+      reads: [
+        {
+          tableCount: 4,
+          tables: [
+            { name: "lines", isById: false, columns: ["sku"], varying: ["key", "order"] },
+            { name: "orders", isById: true, columns: ["ref", "state"], varying: ["key"] },
+          ],
+          changed: ["starts"],
+        },
+      ],
+    },
+  });
+  t.notMatch(JSON.stringify(load.history.lines), /ann|secret-host|paid/);
 });
 
-await t.test("a table must agree with a read by id", async (t) => {
-  for (const [rows, verdict] of [
-    [0, /^pass/],
-    [1, /^fail: .*the other reads show at most/],
-  ] as const) {
-    const store = new Store({ files: 1 });
-    const load = await counting(
-      t,
-      store,
-      `${COUNTED}\n### read\nGET http://cluster/orders/{{id}}\n`,
-    );
-    store.interrupt({ files: rows });
-    await load.crash();
-    const result = await load.judge();
-    t.match(result.atomicity, verdict);
-    t.notMatch(result.durability, "could miss");
-  }
+await t.test("a stored write without a reply hides no lost one", async (t) => {
+  const result = await judged(t, new Store(), (store) => {
+    store.remove("orders", store.rows("orders").slice(-1));
+    store.remove("lines", store.rows("lines").slice(-2));
+    store.interrupt(store.write);
+  });
+  t.match(result, { lost: 1, stories: [{ title: /^Write \d+ was acknowledged, and is lost$/ }] });
+  t.match(result.stories[0]?.sent, [{ request: /^POST http:\/\/cluster\/orders\/\d+$/ }]);
 });
 
-await t.test("lost rows fail, and an emptied cache passes with the printed line", async (t) => {
-  const judge = async (text: string, lost: Record<string, number> = {}) => {
-    const store = new Store({ pages: 1, cache: 1 });
-    store.restart = () => store.tables.set("cache", 0);
-    const load = await counting(t, store, text);
-    store.add(lost);
-    await load.crash();
-    return load.judge();
+await t.test("a copy does not make up for a loss", async (t) => {
+  const result = await judged(
+    t,
+    ordering(() => undefined),
+    (store) => {
+      const [lost, doubled] = store.rows("orders").slice(-2);
+      Object.assign(lost ?? {}, { ref: doubled?.["ref"] });
+    },
+  );
+  t.match(result, { lost: 1, durability: FAILS, duplicates: /^fail: 1 of/ });
+});
+
+await t.test("a value that the server computes is checked, and a line accepts it", async (t) => {
+  const plot: Plot = (store) => Object.assign(store.rows("orders").at(-1) ?? {}, { state: "new" });
+  const result = await judged(t, new Store(), plot);
+  t.match(result, { durability: /`orders.state` is "new", while .* it is "paid"/ });
+  t.equal(result.lines, "# @ignore orders.state");
+  t.match(await judged(t, new Store(), plot, above(result.lines)), { verdict: "pass" });
+  await t.rejects(counting(t, new Store(), above("# @ignore orders.status")), {
+    message: /read-tables has no table or column named orders.status/,
+  });
+});
+
+await t.test("a date need only be filled", async (t) => {
+  let day = "2027-01-08";
+  const dated = () => ordering((store, id) => store.insert("log", { id, day, text: `on ${day}` }));
+  const nextDay = await judged(t, dated(), () => {
+    day = "2027-01-09";
+  });
+  t.match(nextDay, { verdict: "pass" });
+  const emptied = await judged(t, dated(), (store) => {
+    Object.assign(store.rows("log").at(-1) ?? {}, { day: null });
+  });
+  t.match(emptied, { durability: /^fail: .*`log.day` is empty/ });
+});
+
+await t.test("an update in place is a total, also between two rows", async (t) => {
+  const paying = () => ordering((store) => store.add("accounts", "credits", 10));
+  t.match(await judged(t, paying(), () => undefined), { verdict: "pass" });
+  t.match(await judged(t, paying(), (store) => store.add("accounts", "credits", -20)), {
+    lost: 2,
+    durability: /accounts.credits has moved by \+\d+, but whole writes add up to/,
+  });
+  const transfer = (store: Store, amount: number) => {
+    for (const [index, row] of store.rows("users").entries())
+      row["balance"] = Number(row["balance"] ?? 0) + (index === 0 ? -amount : amount);
   };
-  const { durability, stories, lost, oldestMs } = await judge(COUNTED);
-  t.match(durability, /^fail: at least \d+ of \d+ acknowledged writes missing: cache has/);
-  t.ok(lost > 20);
-  t.equal(oldestMs, null, "counts do not show the age");
-  t.equal(stories[0]?.allow?.line, "# @allow loss cache");
-  t.match((await judge(allowing("# @allow loss cache"))).durability, /^pass: .*@allow accepts/);
-  const other = await judge(allowing("# @allow loss cache"), { pages: -1 });
-  t.match(other.durability, /^fail: at least 1 of .* pages has/);
+  const moving = () => ordering((store) => transfer(store, 5));
+  t.match(await judged(t, moving(), () => undefined), { verdict: "pass" });
+  t.match(await judged(t, moving(), (store) => transfer(store, -5)), { verdict: "fail" });
 });
 
-await t.test("a time allows only as many losses as there were young writes", async (t) => {
-  for (const [lost, verdict] of [
-    [3, /^pass/],
-    [4, /^fail/],
-  ] as const) {
-    const store = new Store({ orders: 1 });
-    const load = await counting(t, store, allowing("# @allow loss 2s orders"));
-    await load.write(3);
-    store.add({ orders: -lost });
-    await load.crash();
-    t.match((await load.judge()).durability, verdict);
-  }
+await t.test("a position in a sequence may skip with its key", async (t) => {
+  const streaming = () =>
+    ordering((store) => {
+      store.tables["stream"] = [{ name: "s", position: store.rows("orders").at(-1)?.["key"] }];
+    });
+  const skipped = await judged(t, streaming(), (store) => {
+    store.remove("orders", [store.insert("orders", {})]);
+  });
+  t.match(skipped, { verdict: "pass" });
 });
 
-await t.test("a refund passes with the printed line", async (t) => {
-  const judge = async (text: string) => {
-    const store = new Store({ ledger: 1, bookings: 1 });
-    const load = await counting(t, store, text);
-    store.interrupt({ ledger: 2 });
-    await load.crash();
-    return load.judge();
-  };
-  const line = (await judge(COUNTED)).stories[0]?.allow?.line;
-  t.equal(line, "# @allow partial ledger");
-  t.same((await judge(allowing(line))).stories, []);
+await t.test("no table loses rows, whatever its size per write", async (t) => {
+  const seed = await judged(t, new Store(), (store) => store.rows("users").pop());
+  t.match(seed, {
+    durability: /^fail: users has lost 1 of its 2 rows/,
+    lines: "# @allow loss users",
+  });
+  let count = 0;
+  const uneven = () =>
+    ordering((store) => {
+      count += 1;
+      for (let line = 0; line <= count % 4; line += 1) store.insert("lines", {});
+    });
+  t.match(await judged(t, uneven(), () => undefined), { verdict: "pass" });
+  const emptied = await judged(t, uneven(), (store) => store.rows("lines").splice(0));
+  t.match(emptied, { durability: /^fail: lines has/ });
 });
 
-await t.test("rows of each start are not blamed, but work that a start repeats is", async (t) => {
-  const judge = async (rowsOf: (store: Store) => number) => {
-    const store = new Store({ orders: 1, log: 1 });
-    store.restart = () => store.add({ log: rowsOf(store) });
-    const load = await counting(t, store);
-    await load.crash();
-    await load.crash();
-    return { ...(await load.judge()), faults: store.repeatedFaults };
-  };
-  const ofStarts = await judge(() => 20);
-  t.match(ofStarts.duplicates, /^pass: .* in orders.*not checked: log \(growing with each start\)/);
-  t.same(ofStarts.stories, []);
-  const resent = await judge(({ ids }) => ids.size);
-  t.match(resent.duplicates, /^fail: more than the \d+ writes sent: log has/);
-  t.equal(resent.faults, 2);
-  t.equal(resent.stories[0]?.allow?.line, "# @allow duplicates log");
+await t.test("nothing after the first fault excuses damage", async (t) => {
+  const everyFiveSeconds = (store: Store, work: () => unknown) =>
+    store.after(5_000, () => {
+      work();
+      everyFiveSeconds(store, work);
+    });
+  const cleaned = await judged(t, charging(), (store) => {
+    store.rows("charges").splice(-10);
+    everyFiveSeconds(store, () => store.rows("charges").shift());
+  });
+  t.match(cleaned, { durability: FAILS, lines: "# @allow loss charges" }, "a cleanup");
+  t.match(cleaned.stories[0]?.remedy, /oldest rows/);
+  const forEver = await judged(t, charging(), (store) =>
+    everyFiveSeconds(store, () => store.insert("charges", { cents: 100 })),
+  );
+  t.match(forEver, { duplicates: FAILS, lines: "# @allow duplicates charges" }, "a timer");
+  const replayed = await judged(t, charging(), (store) => {
+    store.restart = () => store.insert("charges", { cents: 100 });
+  });
+  t.match(replayed, { duplicates: FAILS }, "a start");
 });
 
 await t.test(
-  "a log of attempts is not blamed, but a write that a retry stores again is",
+  "the proof stops at a retry with a second effect, and at vanishing rows",
   async (t) => {
-    for (const isIdempotent of [true, false]) {
-      const store = new Store();
-      const { write } = store;
-      store.write = (id) => {
-        store.add({ attempts: 1 });
-        if (!isIdempotent) store.ids.delete(id);
-        return write(id);
-      };
-      const load = await counting(t, store, RETRIED);
-      store.interrupt({ attempts: 1, orders: 1, lines: 2 }, true);
-      await load.crash();
-      const { duplicates } = await load.judge();
-      t.match(
-        duplicates,
-        isIdempotent ? /^pass: .*attempts \(growing with each attempt\)/ : /^fail/,
-      );
-    }
+    await t.rejects(counting(t, charging(), RETRIED), {
+      message: /a retry of this request has a second effect in charges/,
+      hint: /# @allow duplicates charges/,
+    });
+    const logged = above("# @allow duplicates charges", RETRIED);
+    const result = await judged(t, charging(), (store) => store.interrupt(store.write), logged);
+    t.match(result, { verdict: "pass" });
+    const trimmed = () =>
+      ordering((store, id) => {
+        store.insert("feed", { id });
+        store.tables["feed"] = store.rows("feed").slice(-5);
+      });
+    await t.rejects(counting(t, trimmed()), {
+      message: /lose their part of feed/,
+      hint: /# @ignore feed/,
+    });
+    t.match(await judged(t, trimmed(), () => undefined, above("# @ignore feed")), {
+      verdict: "pass",
+    });
   },
 );
 
-await t.test("a cut write of several requests may have added its first steps", async (t) => {
-  const text = COUNTED.replace(
-    "### write\n",
-    "### write-cart\nPOST http://cluster/carts/c{{id}}\n\n### write-pay\n",
-  );
-  for (const [rows, verdict] of [
-    [{}, undefined],
-    [{ orders: 1 }, "atomicity"],
-  ] as const) {
-    const store = new Store({ orders: 1, payments: 1 });
-    const { write } = store;
-    store.write = (id) => (id.startsWith("c") ? (store.add({ carts: 1 }), [201]) : write(id));
-    const load = await counting(t, store, text);
-    store.interrupt({ carts: 1 });
-    await load.write(1);
-    store.next.push(store.write);
-    store.interrupt(rows);
-    await load.write(1);
-    await load.crash();
-    t.equal((await load.judge()).stories[0]?.check, verdict);
-  }
-});
-
-await t.test("a retry that is refused for good fails if the counts lack it", async (t) => {
-  for (const isStored of [false, true]) {
-    const store = new Store();
-    const load = await counting(t, store, RETRIED);
-    const { write } = store;
-    store.next.push((locked) => {
-      store.write = (id) => (id === locked ? [423] : write(id));
-      return isStored ? (write(locked), null) : null;
+await t.test("a row that names only the last write is shared", async (t) => {
+  const grouping = () =>
+    ordering((store, id) => {
+      store.add("issues", "events", 1);
+      Object.assign(store.rows("issues")[0] ?? {}, { last: id });
     });
-    await load.crash();
-    t.match((await load.judge()).retries, isStored ? /^pass/ : /^fail/);
-  }
+  t.match(await judged(t, grouping(), () => undefined), { verdict: "pass" });
+  t.match(await judged(t, grouping(), (store) => store.add("issues", "events", -1)), { lost: 1 });
 });
 
-await t.test("the proof refuses what would check nothing", async (t) => {
-  await t.rejects(counting(t, new Store({})), /nothing that is counted grows/);
-  await t.rejects(
-    counting(t, new Store(), allowing("# @allow partial order")),
-    /a\.http:5: read-tables has no table or total named order\n/,
-  );
+for (const delayMs of [300, 3_000, 20_000])
+  await t.test(`work that takes ${delayMs} ms is checked`, async (t) => {
+    const jobs: Record<string, (store: Store, id: string) => unknown> = {
+      "a row with the id": (store, id) => store.insert("mails", { id }),
+      "a row without it": (store) => store.insert("mails", { to: "ann" }),
+      "a state": (store, id) =>
+        Object.assign(store.rowsOf("orders", id)[0] ?? {}, { state: "sent" }),
+    };
+    for (const [name, job] of Object.entries(jobs)) {
+      const slow = () =>
+        new Store((store, id) => {
+          store.insert("orders", { ref: id, state: "new" });
+          store.after(delayMs, () => job(store, id));
+        });
+      t.match(await judged(t, slow(), () => undefined), { verdict: "pass" }, name);
+      const dropped = await judged(t, slow(), async (store, load) => {
+        await load.write(2);
+        store.dropJobs(2);
+      });
+      t.match(dropped, { verdict: "fail", lost: 2 }, `${name}, dropped`);
+    }
+  });
+
+await t.test("logins and reads count like writes", async (t) => {
+  const file = `### setup\nPOST http://cluster/login\n\npassword=x1y2z3\n${COUNTED}### read\nGET http://cluster/orders/{{id}}\n`;
+  const audited = () => {
+    const store = ordering((it) => it.insert("audit", { what: "order" }));
+    const { read } = store;
+    store.read = (id, line) => {
+      const reply = id === "" ? ([200] as const) : read(id, line);
+      if (reply?.[0] === 200) store.insert("audit", { what: id === "" ? "login" : "view" });
+      return reply;
+    };
+    return store;
+  };
+  t.match(await judged(t, audited(), () => undefined, file), { verdict: "pass" });
+  const short = await judged(t, audited(), (store) => store.rows("audit").splice(-5), file);
+  t.match(short, { verdict: "fail" });
+});
+
+await t.test("without ids, the totals are read after each outage", async (t) => {
+  const stored = await judged(t, withoutIds(), async (store, load) => {
+    store.interrupt(store.write);
+    await load.crash();
+    store.interrupt();
+  });
+  t.match(stored, { verdict: "pass", purposes: [/writes go one at a time/] });
+  const hidden = await judged(t, withoutIds(), async (store, load) => {
+    store.interrupt(store.write);
+    await load.crash();
+    for (const table of ["orders", "cards"]) store.rows(table).pop();
+    store.interrupt();
+  });
+  t.match(hidden, { durability: FAILS, lost: 1 }, "an earlier stored write hides no loss");
+  const halves = await judged(t, withoutIds(), async (store, load) => {
+    store.interrupt(() => store.insert("orders", { item: "tea" }));
+    await load.crash();
+    store.interrupt(() => store.insert("cards", { item: "tea" }));
+  });
+  t.match(halves, { atomicity: FAILS }, "opposite halves");
+  const unsettled = await judged(t, withoutIds(), (store) => {
+    store.interrupt(() => ["orders", "cards"].map((table) => store.rows(table).pop()));
+    store.interrupt(store.write);
+  });
+  t.match(unsettled, { durability: /^unknown: the totals do not settle 2/ }, "or a late repair");
+});
+
+await t.test("a count that fails at the end is no pass", async (t) => {
+  const result = await judged(t, new Store(), (store) => {
+    store.isDown = true;
+  });
+  t.match(result, { durability: /^unknown: .*db does not run/ });
 });

@@ -6,10 +6,12 @@ import { buffer } from "node:stream/consumers";
 import type { Test } from "tap";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { checkRequestFile } from "../../../../harness/check/durability/request-file.ts";
+import { coverageOf } from "../../../../harness/check/requests/coverage.ts";
 import { operationsOf } from "../../../../harness/check/shared/operations.ts";
 import { storiesOf } from "../../../../harness/check/stories/stories.ts";
 import { asRunEvent, type RunEvent } from "../../../../harness/record/events.ts";
 import { parseHistoryLine } from "../../../../harness/record/parse.ts";
+import type { Story } from "../../../../harness/record/story.ts";
 import type { HistoryLine } from "../../../../harness/record/types.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { createRecorder } from "../../../../harness/workload/history/recorder.ts";
@@ -66,6 +68,21 @@ export const LOGIN = "# @name setup\nPOST http://cluster/login\n\n{{$processEnv 
 export function fileOf(read: string, header = "A: b"): string {
   const write = `# @name write\nPOST http://cluster/orders\n${header}\n\ntea-{{id}}\n`;
   return `${write}###\n# @name read\nGET http://cluster${read}\n${header}\n`;
+}
+
+/** The file with the lines that these stories print, each above its request. Other lines come last. */
+export function withLinesOf(stories: readonly Story[], file: string): string {
+  const additions = stories.flatMap(({ allow, ignore = [], undone = [] }) => [
+    ...(allow?.above.map((above) => ({ lines: [allow.line], above })) ?? []),
+    ...ignore,
+    ...undone,
+  ]);
+  return additions.reduce((text, { lines, above }) => {
+    const name = above === "the write" ? "write\\S*" : above.split(" ")[0];
+    const heading = new RegExp(`^(###|# @name) ${name}\n|$(?!.)`, "ms");
+    const added = lines.filter((line) => !text.includes(`${line}\n`)).map((line) => `${line}\n`);
+    return text.replace(heading, (found) => found + added.join(""));
+  }, file);
 }
 
 export function shopWith(handle: Shop["handle"]): Shop {
@@ -142,7 +159,7 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const { precedesRestart = false, probePeriodMs = 1_000 } = setting;
+  const { precedesRestart = false, probePeriodMs } = setting;
   const own = { options, earlierSetup, precedesRestart, warmsEmulator: emulatedMs !== undefined };
   const load = new RequestLoad(file, { clock, target, recorder, probePeriodMs, ...own });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
@@ -211,6 +228,7 @@ function checksOf(lines: readonly HistoryLine[], events: readonly RunEvent[]) {
     lost: lost.acknowledged,
     oldestMs: lost.oldestMs,
     stories: storiesOf(operations, events, [check, ...checks]),
+    coverage: coverageOf(operations),
     code: check.code,
     durability,
     duplicates,

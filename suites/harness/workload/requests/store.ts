@@ -1,53 +1,85 @@
-/** An application with tables that `COUNT db` counts, which a test can crash and damage. */
+/** An application with tables that `COUNT db` sees, which a test can crash and damage. */
 import type { Test } from "tap";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
 export const COUNTED =
   "### write\nPOST http://cluster/orders/{{id}}\n\n### read-tables\nCOUNT db\n";
 
+export type Row = Record<string, unknown>;
+/** @param line such as `POST /orders/1234567890` */
+type Write = (id: string, line: string) => Reply | undefined;
+
 export class Store {
-  readonly tables = new Map<string, number>([["users", 3]]);
-  readonly ids = new Set<string>();
-  nowMs = () => 0;
-  /** Rows that a worker adds, each at its time. */
-  #jobs: { atMs: number; rows: Record<string, number> }[] = [];
-  /** One-time replacements for the next writes. */
-  readonly next: ((id: string) => Reply)[] = [];
-  write: (id: string) => Reply;
-  /** Runs before each count and each write. */
+  readonly tables: Record<string, Row[]> = { users: [{ name: "ann" }, { name: "bob" }] };
+  /** The ids of all writes that have arrived, in order. */
+  readonly ids: string[] = [];
+  /** One-time replacements for the next requests of writes. Without a reply they get a 201. */
+  readonly next: Write[] = [];
+  write: Write = (id) => {
+    const order = this.insert("orders", { ref: `web-${id}`, state: "paid" });
+    for (const sku of ["tea", "mug"]) this.insert("lines", { order: order["key"], sku });
+    return undefined;
+  };
+  read = (id: string, _line: string): Reply =>
+    this.rowsOf("orders", id).length > 0 ? [200, { id }] : [404];
+  /** Runs before each count and each request. */
   tick = (): void => undefined;
   /** What a start does. */
   restart = (): void => undefined;
-  repeatedFaults = 0;
-  /** The default rate gives the proof a large batch, and this one a small one. */
-  probePeriodMs = 1_000;
+  nowMs = () => 0;
+  isDown = false;
+  #jobs: { atMs: number; run: () => void }[] = [];
+  readonly #keys = new Map<string, number>();
 
-  constructor(rows: Record<string, number> = { orders: 1, lines: 2 }) {
-    this.write = (id) => {
-      if (!this.ids.has(id)) this.add(rows);
-      this.ids.add(id);
-      return [201];
-    };
+  constructor(write?: (store: Store, id: string, line: string) => unknown) {
+    if (write !== undefined)
+      this.write = (id, line) => {
+        write(this, id, line);
+        return undefined;
+      };
   }
 
-  add(rows: Record<string, number>): void {
-    for (const [name, count] of Object.entries(rows))
-      this.tables.set(name, (this.tables.get(name) ?? 0) + count);
+  /** The row gets a serial key. */
+  insert(table: string, cells: Row): Row {
+    const key = (this.#keys.get(table) ?? 0) + 1;
+    const row = { key, ...cells };
+    this.#keys.set(table, key);
+    this.rows(table).push(row);
+    return row;
   }
 
-  addAt(atMs: number, rows: Record<string, number>): void {
-    this.#jobs.push({ atMs, rows });
+  rows(table: string): Row[] {
+    this.tables[table] ??= [];
+    return this.tables[table];
+  }
+
+  rowsOf(table: string, id: string | undefined): Row[] {
+    return this.rows(table).filter((row) => JSON.stringify(row).includes(`${id}`));
+  }
+
+  remove(table: string, rows: readonly Row[]): void {
+    this.tables[table] = this.rows(table).filter((row) => !rows.includes(row));
+  }
+
+  /** Adds to a column of the table's first row. */
+  add(table: string, column: string, amount: number): void {
+    const [row = this.insert(table, {})] = this.rows(table);
+    row[column] = Number(row[column] ?? 0) + amount;
+  }
+
+  /** A worker's job. */
+  after(delayMs: number, run: () => void): void {
+    this.#jobs.push({ atMs: this.nowMs() + delayMs, run });
   }
 
   dropJobs(count: number): void {
     this.#jobs.splice(-count);
   }
 
-  /** The next write stores these rows, and gets no reply. */
-  interrupt(rows: Record<string, number>, isStored = false): void {
-    this.next.push((id) => {
-      this.add(rows);
-      if (isStored) this.ids.add(id);
+  /** The next request does only this, and gets no reply. */
+  interrupt(part: (id: string, line: string) => unknown = () => undefined): void {
+    this.next.push((id, line) => {
+      part(id, line);
       return null;
     });
   }
@@ -56,7 +88,7 @@ export class Store {
     this.tick();
     const due = this.#jobs.filter(({ atMs }) => atMs <= this.nowMs());
     this.#jobs = this.#jobs.filter((job) => !due.includes(job));
-    for (const { rows } of due) this.add(rows);
+    for (const { run } of due) run();
   }
 }
 
@@ -70,23 +102,28 @@ export async function counting(
   let skippedMs = 0;
   store.nowMs = () => skippedMs;
   const shop = shopWith(({ line }) => {
-    const id = line.split("/").at(-1) ?? "";
+    const id = /\d{10}/.exec(line)?.[0] ?? "";
     store.work();
-    if (line.startsWith("GET")) return store.ids.has(id) ? [200, { id }] : [404];
-    return (store.next.shift() ?? store.write)(id);
+    if (line.startsWith("GET") || id === "") return store.read(id, line);
+    if (!store.ids.includes(id)) store.ids.push(id);
+    const reply = (store.next.shift() ?? store.write)(id, line);
+    return reply === undefined ? [201] : reply;
   });
   const run = async () => {
+    if (store.isDown) return { error: "db does not run" };
     store.work();
-    const lines = [...store.tables].map(([name, rows]) => JSON.stringify(["db", null, name, rows]));
-    return { status: 0, stdout: Buffer.from(lines.join("\n")), stderr: "" };
+    const lines = Object.entries(store.tables).flatMap(([name, rows]) => [
+      ["db", null, name, 0, {}],
+      ...rows.map((row) => ["db", null, name, row]),
+    ]);
+    const text = lines.map((line) => JSON.stringify(line)).join("\n");
+    return { status: 0, stdout: Buffer.from(text), stderr: "" };
   };
   const services = { run, inspect: async () => ({ kind: "absent" }) as const };
   const onSkip = (ms: number) => {
     skippedMs += ms;
   };
-  const { probePeriodMs } = store;
-  const setting = { services, drainMs, skipsPauses: true, onSkip, probePeriodMs };
-  const load = await proved(t, shop, text, setting);
+  const load = await proved(t, shop, text, { services, drainMs, skipsPauses: true, onSkip });
   const provedMs = skippedMs;
   const pass = (ms: number) => {
     load.skip(ms);
@@ -95,9 +132,9 @@ export async function counting(
   await load.write(20);
   pass(5_000);
   load.load.phase("fault");
-  /** Interrupts the writes that the store has been told of, and sends five more. */
+  /** Interrupts the requests that the store has been told of, and sends five more writes. */
   const crash = async () => {
-    await load.write(store.next.length);
+    while (store.next.length > 0) await load.write(1);
     load.fault();
     store.restart();
     await load.write(5);
