@@ -12,8 +12,8 @@ export interface Outages {
   readonly isApart: boolean;
   /** The last outage is over, and its writes are accounted for. */
   readonly isClosed: boolean;
-  /** A total that was wrong from one outage to the next, and by how much. No work made up for it. */
-  readonly broken: { readonly total: Total; readonly deviation: number } | undefined;
+  /** A total that was wrong from one outage to the next, if no work has gone on between outages. */
+  readonly broken: Total | undefined;
 }
 
 class Walk {
@@ -93,9 +93,7 @@ export function outagesOf(recorded: RecordedTotals, totals: readonly Total[]): O
     const open = writes.filter(([, acknowledged, sent]) => acknowledged < sent);
     const wasLeftApart: boolean = isApart && isServed;
     if (wasLeftApart && open.length > 0) {
-      const index = walk.rests.findIndex((rest) => rest !== 0);
-      const total = totals[index];
-      broken ??= total && { total, deviation: walk.rests[index] ?? 0 };
+      broken ??= totals[walk.rests.findIndex((rest) => rest !== 0)];
       walk.close(false);
     }
     const before = walk.rests.join();

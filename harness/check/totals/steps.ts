@@ -40,6 +40,10 @@ export function startOf({ tallies }: RecordedTotals): number {
   return tallies.findLastIndex(({ after }) => after === "start");
 }
 
+export function talliesOfRun(recorded: RecordedTotals): readonly Tally[] {
+  return recorded.tallies.slice(startOf(recorded) + 1);
+}
+
 function periodsOf({ tallies }: RecordedTotals, kind: Tally["after"]): readonly Period[] {
   return tallies.flatMap(({ after, writes, requests }, index) => {
     const ofWrites = countsOf(writes.map(([, acknowledged]) => `${acknowledged}`));

@@ -44,7 +44,8 @@ export function describeSteps(tables: readonly Table[], recorded: RecordedTotals
 }
 
 export function describeFinding(finding: Finding, { stores }: RecordedTotals): string {
-  const { total, kind, moved, expected } = finding;
+  const { total, kind, expected } = finding;
+  const { moved } = total;
   const label = labelOf(total);
   if (kind === "outage")
     return `${label} was wrong from one outage to the next, and a later error made up for it`;

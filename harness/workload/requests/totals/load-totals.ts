@@ -169,9 +169,9 @@ export class LoadTotals {
           !isTouched && !evidence.tables.has(keyOfTable(read.name, name)),
       )
       .flatMap(({ totals }) => totals.filter(hasGrown).slice(0, 1));
-    const changed = findings.flatMap(({ total, kind, moved, expected }) => {
+    const changed = findings.flatMap(({ total, kind, expected }) => {
       const step = stepOf(total, requestCount);
-      const late = step + (moved - expected) / (whole + earlierWrites);
+      const late = step + (total.moved - expected) / (whole + earlierWrites);
       const isPossible = kind === "sum" && mayBecome(total, step, late);
       if (!isPossible || !(Number.isInteger(late) || step === 0)) return [];
       return [[keyOf(total), step === 0 ? undefined : late] as const];
