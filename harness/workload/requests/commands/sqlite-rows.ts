@@ -1,6 +1,6 @@
 /** Measures the tables in a copy of a SQLite database, in memory. */
 import { setImmediate } from "node:timers/promises";
-import type { Database } from "@sqlite.org/sqlite-wasm";
+import type { Database, PreparedStatement, Sqlite3Static } from "@sqlite.org/sqlite-wasm";
 import type { Look, TableLook } from "./look.ts";
 import type { SqliteFiles } from "./sqlite-copy.ts";
 import { Tally } from "./tally.ts";
@@ -15,6 +15,11 @@ const ENCODING_AT = 59;
 /** The clients of the workload run between two turns. */
 const ROWS_PER_TURN = 1_000;
 
+type ColumnCalls = Record<
+  `sqlite3_column_${"type" | "double" | "text" | "bytes"}`,
+  (statement: unknown, column: number) => number
+>;
+
 /**
  * SQLite itself replays the log, or rolls back the journal.
  * @throws if the file is no database, or is damaged
@@ -24,12 +29,17 @@ export async function lookAtSqlite(files: SqliteFiles): Promise<Look> {
     throw new Error("COUNT cannot read its encoding, UTF-16. Use EXEC with sqlite3 instead");
   // Loaded here, since few files need it. A new instance has an empty file system.
   const { default: start } = await import("@sqlite.org/sqlite-wasm");
-  const { capi, oo1, config, wasm } = await start();
+  const sqlite = await start();
+  const { capi, oo1, config, wasm } = sqlite;
   // It would print each error that it also throws, and each recovery.
   Object.assign(config, { warn: () => undefined });
   const contents = { "/db": files.database, "/db-journal": files.journal, "/db-wal": files.wal };
   for (const [name, bytes] of Object.entries(contents))
-    if (bytes.length > 0) capi.sqlite3_js_posix_create_file(name, new Uint8Array(bytes));
+    if (bytes.length > 0)
+      capi.sqlite3_js_posix_create_file(
+        name,
+        new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
+      );
   const database = new oo1.DB("/db", "c");
   try {
     // Otherwise the log needs shared memory, which this build lacks.
@@ -42,14 +52,18 @@ export async function lookAtSqlite(files: SqliteFiles): Promise<Look> {
     capi.sqlite3_collation_needed(database, 0, wasm.installFunction("v(ppip)", addCollation));
     const look = new Map<string, TableLook>();
     for (const name of database.selectValues(TABLES).map(String))
-      look.set(name, await lookAtTable(database, name));
+      look.set(name, await lookAtTable(sqlite, database, name));
     return look;
   } finally {
     database.close();
   }
 }
 
-async function lookAtTable(database: Database, table: string): Promise<TableLook> {
+async function lookAtTable(
+  sqlite: Sqlite3Static,
+  database: Database,
+  table: string,
+): Promise<TableLook> {
   const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
   const columns = database.selectValues(STORED_COLUMNS, [table]).map(String);
   const tally = new Tally();
@@ -57,10 +71,30 @@ async function lookAtTable(database: Database, table: string): Promise<TableLook
   const rows = database.prepare(
     `SELECT ${columns.map(quoted).join()} FROM ${quoted(table)} NOT INDEXED`,
   );
+  const cellAt = cellReaderOf(sqlite, rows);
   for (let row = 0; rows.step(); row += 1) {
-    tally.addRow(columns.map((column, index) => [column, rows.get(index)]));
+    tally.addRow(columns.map((column, index) => [column, cellAt(index)]));
     if (row % ROWS_PER_TURN === 0) await setImmediate();
   }
   rows.finalize();
   return tally.look;
+}
+
+/** Reads numbers and texts without the library's wrappers, which take most of a look's time. */
+function cellReaderOf({ capi, wasm }: Sqlite3Static, rows: PreparedStatement) {
+  const calls = wasm.exports as ColumnCalls;
+  const { pointer } = rows;
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  return (column: number): unknown => {
+    const type = calls.sqlite3_column_type(pointer, column);
+    if (type === capi.SQLITE_NULL) return null;
+    if (type === capi.SQLITE_BLOB) return rows.get(column);
+    if (type !== capi.SQLITE_TEXT) {
+      const number = calls.sqlite3_column_double(pointer, column);
+      return Math.abs(number) <= Number.MAX_SAFE_INTEGER ? number : rows.get(column);
+    }
+    const start = calls.sqlite3_column_text(pointer, column);
+    const end = start + calls.sqlite3_column_bytes(pointer, column);
+    return decoder.decode(wasm.heap8u().subarray(start, end));
+  };
 }

@@ -3,8 +3,9 @@
  * table: `[database, schema, table, rows, {column: [filled, sum, weighted, digest, lowest, highest]}]`.
  * The schema is null if the server has none. Rows that may hold an id have lines of their own, which
  * end with the `{row}`. No other row leaves the store. A row may also come without figures, as
- * `[database, schema, table, {row}]`. Each `id` below is a regular expression for what may be one.
+ * `[database, schema, table, {row}]`.
  */
+import { idPrefixes } from "../ids.ts";
 import { WEIGHT_MAX } from "./tally.ts";
 
 /** A longer cell is printed as a hash and its ids, which keeps uploads out of the output. */
@@ -13,12 +14,14 @@ const DATE = "[0-9]{4}-[0-9]{2}-[0-9]{2}";
 const TIME = `${DATE}|[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?`;
 /** It also keeps NaN and infinity out of the sums. */
 const IS_SAFE = `BETWEEN ${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
+/** A regular expression for what may be an id. */
+const idPattern = (): string => `(${idPrefixes().join("|")})[0-9]{6}`;
 
 /**
  * A table that inherits, as a partition does, is measured with its parent. The rollback after each
  * table frees its locks, and keeps the snapshot.
  */
-export const postgresQuery = (id: string): string => String.raw`
+export const postgresQuery = (id = idPattern()): string => String.raw`
 SELECT 'dbname=''' || regexp_replace(datname, $$(['\\])$$, $$\\\1$$, 'g') || '''' AS target
 FROM pg_database WHERE oid = :database \gset
 \connect -reuse-previous=on :target
@@ -46,8 +49,9 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
     string_agg(format(CASE
       WHEN output ~ '^(int[248]|float[48]|bool)out$' THEN '%1$I'
       WHEN is_number THEN '%1$I::numeric'
-      WHEN output = 'byteaout'
-        THEN $$regexp_replace(encode(%1$I, 'escape'), '(\\[0-7]{3})(${id})', '\1 \2', 'g')$$
+      WHEN output = 'byteaout' THEN $$CASE WHEN length(%1$I) > ${CELL_MAX}
+        AND %1$I NOT LIKE ALL ('{%%${idPrefixes().join("%%,%%")}%%}'::bytea[]) THEN '#' || left(md5(%1$I), 8)
+        ELSE regexp_replace(encode(%1$I, 'escape'), '(\\[0-7]{3})(${id})', '\1 \2', 'g') END$$
       WHEN typcategory IN ('A', 'C') THEN 'to_json(%1$I)::text COLLATE "C"'
       ELSE '%1$I::text COLLATE "C"' END || ' AS %1$I', attname), ',' ORDER BY attnum) AS cells,
     string_agg(format('%2$L || json_build_array(' || CASE
@@ -80,6 +84,12 @@ const literalOf = (text: string): string => `CONCAT('CONVERT(0x', HEX(${text}), 
 const jsonOf = (name: string): string => `JSON_QUOTE(CONVERT(${name} USING utf8mb4))`;
 const MYSQL_HASH = `IF(<cell> LIKE '____-__-__%' AND LEFT(<cell>, 10) REGEXP '${DATE}', 1, CRC32(<cell>) >> 4)`;
 
+/** MySQL gives up a search that starts at too many places, so this one starts only at marks. */
+function mayHoldId(text: string): string {
+  const marked = idPrefixes().reduce((all, it) => `REPLACE(${all}, '${it}', '~${it}')`, text);
+  return `(${marked} REGEXP '~(~?[0-9]){10}([^0-9]|$)')`;
+}
+
 /** Lists a text for each column: one for numbers, one for the types that match, one for others. */
 function eachColumn(ofNumber: string, ofOther: string, types = "^$", ofTypes = ofOther): string {
   const cell = "CONCAT('c', ordinal_position)";
@@ -94,7 +104,7 @@ function eachColumn(ofNumber: string, ofOther: string, types = "^$", ofTypes = o
  * Prints the statements that measure. They are in hex, so the client reads no name as its command.
  * The figures of a single row are the same expressions without their aggregates.
  */
-export function mysqlQuery(id: string): string {
+export function mysqlQuery(): string {
   const number = `IF(<cell> ${IS_SAFE}, <cell>, NULL)`;
   const figures = eachColumn(
     `CONCAT(<key>, JSON_ARRAY(SUM(<cell> IS NOT NULL) + 0, SUM(${number}), SUM(${number} * weight),
@@ -114,7 +124,7 @@ export function mysqlQuery(id: string): string {
     ),
     row: eachColumn(
       "CONCAT(<key>, IFNULL(<cell>, 'null'))",
-      `CONCAT(<key>, IFNULL(JSON_QUOTE(IF(LENGTH(<cell>) > ${CELL_MAX} AND <cell> NOT REGEXP '${id}',
+      `CONCAT(<key>, IFNULL(JSON_QUOTE(IF(LENGTH(<cell>) > ${CELL_MAX} AND NOT ${mayHoldId("<cell>")},
         CONCAT('#', HEX(CRC32(<cell>))), <cell>)), 'null'))`,
     ),
     head: literalOf(
@@ -125,11 +135,12 @@ export function mysqlQuery(id: string): string {
     aliases: "GROUP_CONCAT('c', ordinal_position)",
   };
   const rows = `(SELECT cells.*, CAST(1 + IFNULL(${MYSQL_HASH}, 0) % ${WEIGHT_MAX} AS SIGNED) weight
-    FROM (SELECT <cells> FROM <table>) cells) weighed WHERE CONCAT_WS(' ', <aliases>, '')`;
+    FROM (SELECT <cells> FROM <table>) cells) weighed WHERE`;
+  const isPrinted = mayHoldId("CONCAT_WS(' ', <aliases>)");
   const statement = `SELECT CONCAT(<head>, COUNT(*), ',{', CONCAT_WS(',', <figures>), '}]')
-    FROM ${rows} NOT REGEXP '${id}[^0-9]' UNION ALL
+    FROM ${rows} NOT ${isPrinted} UNION ALL
     SELECT CONCAT(<head>, '1,{', CONCAT_WS(',', <ownFigures>), '},{', CONCAT_WS(',', <row>), '}]')
-    FROM ${rows} REGEXP '${id}[^0-9]'`;
+    FROM ${rows} ${isPrinted}`;
   return `SET SESSION sql_mode = '', group_concat_max_len = ${2 ** 24};
 SELECT CONCAT('SET @look = ', ${literalOf(filled(statement, parts))}, '; PREPARE looking FROM @look; EXECUTE looking;')
 FROM information_schema.columns
@@ -141,7 +152,7 @@ GROUP BY HEX(table_schema), HEX(table_name)`;
 }
 
 /** The body of a function that returns the lines for some documents of one collection. */
-const mongodbMeasure = (id: string): string => String.raw`
+const mongodbMeasure = (id = idPattern()): string => String.raw`
 function plain(key, value) {
   const type = this[key] && this[key]._bsontype;
   if (type === "Timestamp") return new Date(this[key].t * 1000);
@@ -184,10 +195,10 @@ return [JSON.stringify([...table, documents.length - lines.length, others]), ...
  * to await each value, unless `Function` compiles it. Only a replica set has snapshots, from 5.0
  * (wire version 13), and only of plain collections.
  */
-export const mongodbQuery = (id: string): string => String.raw`
+export const mongodbQuery = (): string => String.raw`
 const input = typeof process === "undefined" ? cat("/dev/stdin") : require("fs").readFileSync(0, "utf8");
 const [timeoutMs, user, ...password] = input.split("\n");
-const measure = Function("table", "documents", ${JSON.stringify(mongodbMeasure(id))});
+const measure = Function("table", "documents", ${JSON.stringify(mongodbMeasure())});
 function run(name, command) {
   const reply = db.getSiblingDB(name).runCommand(command);
   if (!reply.ok) throw new Error(reply.errmsg);

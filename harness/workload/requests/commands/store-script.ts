@@ -2,7 +2,6 @@
  * The shell script with which `COUNT` sends store-queries.ts to a database server. It logs in as the
  * official images and Bitnami's configure it, and needs nothing but `sh` and the server's client.
  */
-import { idPrefixes } from "../ids.ts";
 import { mongodbQuery, mysqlQuery, postgresQuery } from "./store-queries.ts";
 
 /** The script's exit status if the service has none of the clients. */
@@ -98,11 +97,10 @@ exit "$status"
 
 /** What the script needs in its environment. */
 export function storeVariables(timeoutMs: number): Readonly<Record<string, string>> {
-  const id = `(${idPrefixes().join("|")})[0-9]{6}`;
   return {
-    FAULTLINE_POSTGRES: postgresQuery(id),
-    FAULTLINE_MYSQL: mysqlQuery(id),
-    FAULTLINE_MONGODB: mongodbQuery(id),
+    FAULTLINE_POSTGRES: postgresQuery(),
+    FAULTLINE_MYSQL: mysqlQuery(),
+    FAULTLINE_MONGODB: mongodbQuery(),
     FAULTLINE_TIMEOUT_MS: `${Math.ceil(timeoutMs)}`,
   };
 }

@@ -121,7 +121,7 @@ async function testKinds(t: Test, look: Store["look"], run: Run) {
     ALTER TABLE kinds DROP gone;
     INSERT INTO kinds VALUES
       (9223372036854775807, 'NaN', 1.5, 2, '\\252${id}', E'{"a":\\n1}', '{x}', 'a b', 'ok', '(1,2)', true, '1 s', 'wide', repeat('x', 9999) || ' ${id}'),
-      (-9223372036854775808, '-Infinity', 'NaN', 3, '\\000', 'null', '{}', '', NULL, '(3,4)', false, '2 s', 'wide', ''),
+      (-9223372036854775808, '-Infinity', 'NaN', 3, decode(repeat('00', 9999), 'hex'), 'null', '{}', '', NULL, '(3,4)', false, '2 s', 'wide', ''),
       (4, 0.25, 1e500, NULL, '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL);`);
   const seen = await look();
   t.hasStrict(tableIn(seen, "wide").columns.get("n999"), { filled: 2, sum: 4 });
