@@ -36,15 +36,17 @@ SELECT format($$SELECT %1$L || '0,{' || %2$L || '}]' UNION ALL
         (SELECT string_agg(it[1], ' ') FROM regexp_matches(value::text, '(${id})(?![0-9])', 'g') it)))
       END) FROM json_each(line::json))::text
     ELSE coalesce(line, 'null') END, ']')
-  FROM (SELECT CASE WHEN row_to_json(cells.*)::text ~ '${id}[^0-9]' THEN row_to_json(cells.*)::text END,
+  FROM (SELECT CASE WHEN %8$s LIKE ANY ('{%%${idPrefixes().join("%%,%%")}%%}')
+      AND row_to_json(cells.*)::text ~ '${id}[^0-9]' THEN row_to_json(cells.*)::text END,
       1 + coalesce(%4$s, 0)::int8 %% ${WEIGHT_MAX}, cells.*
     FROM (SELECT %5$s FROM %6$s OFFSET 0) cells OFFSET 0) measured(line, weight%7$s) GROUP BY line$$,
   concat('[', to_json(current_database()), ',', to_json(nspname), ',', to_json(relname), ','),
-  coalesce(names, ''), figures, coalesce(first_hash, '0'), cells, c.oid::regclass, aliases),
+  coalesce(names, ''), figures, coalesce(first_hash, '0'), cells, c.oid::regclass, aliases, coalesce(texts, $$''$$)),
   'ROLLBACK TO unlocked'
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
   SELECT string_agg(to_json(attname) || ':[]', ',' ORDER BY attnum) AS names,
     string_agg(',c' || attnum, '' ORDER BY attnum) AS aliases,
+    'array_to_string(ARRAY[' || string_agg(format('cells.%I::text', attname), ',') || $$], ' ')$$ AS texts,
     (array_agg(format(hash, 'cells.' || quote_ident(attname)) ORDER BY attnum))[1] AS first_hash,
     string_agg(format(CASE
       WHEN output ~ '^(int[248]|float[48]|bool)out$' THEN '%1$I'

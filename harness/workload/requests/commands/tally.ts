@@ -12,14 +12,15 @@ export const WEIGHT_MAX = 1_000;
 export type Cells = readonly (readonly [column: string, value: unknown])[];
 type Figures = { -readonly [Name in keyof ColumnFigures]: ColumnFigures[Name] };
 
-/** 28 bits. */
+/** 28 bits, and 0 for an empty text. */
 function hashOf(text: string): number {
-  return crc32(withTimesMasked(withIdsMasked(text))) >>> 4;
+  return crc32(text) >>> 4;
 }
 
 /** Stands for a text that is not kept: its hash, and then each id that it holds. */
 export function summaryOf(text: string): string {
-  return [`#${hashOf(text).toString(16)}`, ...new Set(idsIn(text))].join(" ");
+  const hash = hashOf(withTimesMasked(withIdsMasked(text)));
+  return [`#${hash.toString(16)}`, ...new Set(idsIn(text))].join(" ");
 }
 
 /** A value that JSON can hold. A number beyond the safe integers is a text, so no sum has it. */
@@ -66,8 +67,9 @@ export class Tally {
       const figures = this.figuresOf(column);
       const value = plainOf(cell);
       const text = textOfValue(value) ?? "";
-      const hash = text === "" ? 0 : hashOf(text);
-      const holdsId = idsIn(text).length > 0;
+      const masked = withIdsMasked(text);
+      const holdsId = masked !== text;
+      const hash = hashOf(typeof value === "number" ? masked : withTimesMasked(masked));
       weight ??= 1 + (hash % WEIGHT_MAX);
       hasId ||= holdsId;
       figures.filled += text === "" ? 0 : 1;
