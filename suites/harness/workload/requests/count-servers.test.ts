@@ -14,7 +14,6 @@ import {
 import { nextId } from "../../../../harness/workload/requests/ids.ts";
 import { find, startPostgres, USER } from "../../../support/counted-postgres.ts";
 import {
-  counterOf,
   ODD_NAMES,
   oddCounts,
   PASSWORD,
