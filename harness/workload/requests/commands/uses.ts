@@ -24,7 +24,11 @@ function skippedOf({ reads }: RequestFile): readonly Read[] {
 
 export function withoutCommandReads(file: RequestFile): RequestFile {
   const skipped = skippedOf(file);
-  return { ...file, reads: file.reads.filter((read) => !skipped.includes(read)) };
+  return {
+    ...file,
+    reads: file.reads.filter((read) => !skipped.includes(read)),
+    isOnlyTimed: true,
+  };
 }
 
 /**

@@ -59,7 +59,7 @@ export function learnTurns(
   const isHidden = (_: unknown, index: number): boolean =>
     totals.some((total) => stepOf(total, index) !== stepOf(total, index + 1)) &&
     !promised.some((comparison) => comparison.tellsApart(index + 1));
-  if (!file.writes.some(isHidden)) return;
+  if (file.isOnlyTimed || !file.writes.some(isHidden)) return;
   lessons.readsOutages = true;
   lessons.turnMs ??= writeMs;
 }

@@ -28,7 +28,8 @@ interface Effect {
  */
 export async function requireSafeRetries(wait: Wait): Promise<void> {
   const { reader } = wait;
-  for (const [index, request] of reader.application.file.writes.entries()) {
+  const { writes, isOnlyTimed } = reader.application.file;
+  for (const [index, request] of isOnlyTimed ? [] : writes.entries()) {
     const effects = request.flags.includes("retry") ? await effectsOfRetry(wait, index) : [];
     if (effects.length === 0 || reader.isClosed()) continue;
     const hints = [...new Set(effects.map(({ read }) => read.name))].map((name) => {

@@ -34,23 +34,41 @@ function textAt({ values }: ReadAnswer, path: string): string {
   return JSON.stringify(values.filter((it) => it.path === path));
 }
 
-export function pathsBetween(
-  before: ReadAnswer | undefined,
-  after: ReadAnswer | undefined,
-): readonly string[] {
-  if (
-    before === undefined ||
-    after === undefined ||
-    before.status === null ||
-    after.status === null
-  )
-    return [];
-  const paths = new Set([...traitsOf(before).keys(), ...traitsOf(after).keys()]);
-  return [...paths].filter((path) => textAt(before, path) !== textAt(after, path));
+/** One path at which two answers for a write differ. */
+interface Change {
+  readonly path: string;
+  /** Its values in the earlier answer. */
+  readonly before: string;
+  /** By how many values it has grown. */
+  readonly growth: number;
+}
+
+export function pathsBetween(before?: ReadAnswer, after?: ReadAnswer): readonly string[] {
+  return changesBetween(before, after).map(({ path }) => path);
+}
+
+function changesBetween(before?: ReadAnswer, after?: ReadAnswer): readonly Change[] {
+  if (!before?.status || !after?.status) return [];
+  return [...new Set([...traitsOf(before).keys(), ...traitsOf(after).keys()])].flatMap((path) => {
+    const growth = timesIn(after, path, COUNT) - timesIn(before, path, COUNT);
+    const text = textAt(before, path);
+    return text === textAt(after, path) ? [] : { path, before: text, growth };
+  });
+}
+
+/** Notes that these paths change without a write of their own. */
+function learnChanging(inquiry: Inquiry, changes: readonly Change[]): void {
+  const { restless = [], growing = [] } = inquiry.description.notes;
+  const grown = changes.filter(({ growth }) => growth > 0);
+  const notes = {
+    restless: [...new Set([...restless, ...changes.map(({ path }) => path)])],
+    growing: [...new Set([...growing, ...grown.map(({ path }) => path)])],
+  };
+  inquiry.learn({}, notes);
 }
 
 /**
- * Notes the paths that change between these readings, such as a count of views.
+ * Notes the paths that change between three readings of a write, such as a count of views.
  * @param how in `every` step from one reading to the next, or in `some`
  */
 export function learnRestless(
@@ -58,145 +76,93 @@ export function learnRestless(
   readings: readonly Answers[],
   how: "every" | "some",
 ): void {
-  const { restless = [], growing = [] } = inquiry.description.notes;
-  const ids = [...(readings[0]?.get(inquiry)?.keys() ?? [])];
-  const found = ids.flatMap((id) => {
-    const all = readings.flatMap((answers) => answers.get(inquiry)?.get(id) ?? []);
-    const steps = all.slice(1).map((after, index) => [all[index] ?? after, after] as const);
-    const changes = steps.map(([before, after]) => pathsBetween(before, after));
-    return [...new Set(changes.flat())]
-      .filter((path) => changes[how]((paths) => paths.includes(path)))
-      .map((path) => ({
-        path,
-        grows: steps[how](
-          ([before, after]) => timesIn(before, path, COUNT) !== timesIn(after, path, COUNT),
-        ),
-      }));
-  });
-  inquiry.learn(
-    {},
-    {
-      restless: [...new Set([...restless, ...found.map(({ path }) => path)])],
-      growing: [
-        ...new Set([...growing, ...found.flatMap(({ path, grows }) => (grows ? path : []))]),
-      ],
-    },
-  );
+  const [first, second, third] = readings.map((it) => [...(it.get(inquiry)?.values() ?? [])][0]);
+  const steps = [changesBetween(first, second), changesBetween(second, third)];
+  const isSteady = ({ path, growth }: Change): boolean =>
+    steps[how]((changes) =>
+      changes.some((it) => it.path === path && it.growth >= Math.sign(growth)),
+    );
+  learnChanging(inquiry, steps.flat().filter(isSteady));
 }
 
-/** The paths at which an old write has changed since its early answer, each with that answer. */
-function changesOf(
-  inquiry: Inquiry,
-  { early, old }: Sample,
-): readonly { path: string; before: ReadAnswer; now: ReadAnswer }[] {
+/** How the old whole writes have changed since their early answers. */
+function changesOf(inquiry: Inquiry, { early, old }: Sample): readonly Change[] {
   const { restless = [] } = inquiry.description.notes;
-  return old.flatMap(({ id, progress }) => {
-    const [before, now] = [early.get(inquiry)?.get(id), inquiry.answers.get(id)];
-    if (before === undefined || now === undefined || progress !== undefined) return [];
-    return pathsBetween(before, now).flatMap((path) =>
-      restless.includes(path) ? [] : { path, before, now },
-    );
-  });
+  return old
+    .filter((write) => write.progress === undefined && inquiry.answersFor([write]).some(isServed))
+    .flatMap(({ id }) => changesBetween(early.get(inquiry)?.get(id), inquiry.answers.get(id)))
+    .filter(({ path }) => !restless.includes(path));
 }
 
 /** @throws HarnessError BAD_REQUESTS if rows vanish without a fault */
 export async function learnStages(wait: Wait, sample: Sample): Promise<void> {
   const { application } = wait.reader;
+  const { file, lessons } = application;
   const all = [...sample.old, ...sample.young];
   const young = sample.young.filter(({ progress }) => progress === undefined);
-  const areLike = (
-    inquiry: Inquiry,
-    { path, before }: { path: string; before: ReadAnswer },
-    how: "every" | "some",
-  ): boolean =>
-    inquiry.answersFor(young)[how]((answer) => textAt(answer, path) === textAt(before, path));
-  // Where the young writes are as the old ones were, their work is not done yet.
-  const aged = new Map(
-    wait.inquiries.map((it) => [
-      it,
-      changesOf(it, sample).filter((change) => areLike(it, change, "every")),
-    ]),
+  // A young write that is as the old ones were may still have its work ahead.
+  const behind = (inquiry: Inquiry, changes: readonly Change[]): readonly Write[] =>
+    young.filter((write) =>
+      inquiry
+        .answersFor([write])
+        .some((it) => changes.some(({ path, before }) => textAt(it, path) === before)),
+    );
+  const agedIn = (inquiry: Inquiry): readonly Change[] =>
+    changesOf(inquiry, sample).filter((change) => behind(inquiry, [change]).length > 0);
+  const aged = new Map(wait.inquiries.map((inquiry) => [inquiry, agedIn(inquiry)]));
+  await drain(wait, (inquiry) => behind(inquiry, aged.get(inquiry) ?? []));
+  await askAll(wait.inquiries, (inquiry) =>
+    aged.get(inquiry)?.length ? inquiry.askable(all) : [],
   );
-  const isYoung = (inquiry: Inquiry): boolean =>
-    Boolean(aged.get(inquiry)?.some((change) => areLike(inquiry, change, "some")));
-  if (wait.inquiries.some(isYoung)) {
-    application.lessons.isDeferred = true;
-    await drain(wait, (inquiry) => (isYoung(inquiry) ? young : []));
-    await askAll(wait.inquiries, (inquiry) => inquiry.askable(all));
-  }
-  for (const inquiry of wait.inquiries) {
-    const settled = isYoung(inquiry) ? [] : (aged.get(inquiry) ?? []).map(({ path }) => path);
-    learnChanges(wait, inquiry, sample, settled);
-    const { description } = inquiry;
-    const stages = description.proof.stages.map((known, stage) => {
-      const answers = inquiry.answersFor(
-        all.filter((write) => stageOf(write, application.file) === stage),
-      );
+  for (const [inquiry, changes] of aged) {
+    const ofWork = changes.filter((change) => behind(inquiry, [change]).length === 0);
+    const isOfWork = ({ path }: Change): boolean => ofWork.some((it) => isWithin(path, it.path));
+    const others = changesOf(inquiry, sample).filter((change) => !isOfWork(change));
+    lessons.isDeferred ||= ofWork.length > 0;
+    learnChanging(
+      inquiry,
+      others.filter(({ growth }) => growth >= 0),
+    );
+    learnPassing(
+      wait,
+      inquiry,
+      sample,
+      others.flatMap(({ path, growth }) => (growth < 0 ? path : [])),
+    );
+    for (let stage = 1; stage <= file.writes.length; stage += 1) {
+      const answers = inquiry.answersFor(all.filter((write) => stageOf(write, file) === stage));
       // An application may drop a write. The run then reports that.
-      const shown = answers.filter((answer) => showsWrite(answer, description));
-      const isWhole = stage === application.file.writes.length;
-      if (inquiry.read.by === "rows")
-        return stage === 0 ? known : shown.length > 0 ? shown : answers;
-      return stage === 0
-        ? known
-        : isWhole
-          ? shown
-          : answers.filter(({ status }) => status !== null);
-    });
-    inquiry.learn({ stages });
+      const shown = answers.filter((answer) => showsWrite(answer, inquiry.description));
+      const areShown = inquiry.read.by === "rows" ? shown.length > 0 : stage === file.writes.length;
+      inquiry.learnStage(stage, areShown ? shown : answers.filter(({ status }) => status !== null));
+    }
   }
   application.provenWrites = [...application.provenWrites, ...all];
 }
 
-/** What the second round has changed in the first is no part of a single write. */
-function learnChanges(
+/** @param lost a path for each old write that has lost it to the young ones */
+function learnPassing(
   { reader }: Wait,
   inquiry: Inquiry,
-  sample: Sample,
-  settled: readonly string[],
+  { old }: Sample,
+  lost: readonly string[],
 ): void {
-  const { read, habits, description } = inquiry;
-  const { restless = [], growing = [] } = description.notes;
-  const changes = changesOf(inquiry, sample).filter(
-    ({ path, now }) => !settled.includes(path) && isServed(now),
-  );
-  const pathsWith = (sign: number): readonly string[] => [
-    ...new Set(
-      changes
-        .filter(
-          ({ path, before, now }) =>
-            Math.sign(timesIn(now, path, COUNT) - timesIn(before, path, COUNT)) === sign,
-        )
-        .map(({ path }) => path),
-    ),
-  ];
-  const passing = pathsWith(-1);
-  inquiry.learn(
-    {},
-    { restless: [...restless, ...pathsWith(0)], growing: [...growing, ...pathsWith(1)], passing },
-  );
-  const whole = sample.old.filter(({ progress }) => progress === undefined);
+  const { read, habits } = inquiry;
+  const passing = [...new Set(lost)];
+  inquiry.learn({}, { passing });
   // A row that names only the last write is shared, and so is a page's list of the newest entries.
   const isShared = (path: string): boolean =>
     (habits.namesOthers === true && read.by !== "listing") ||
-    changes.filter((it) => it.path === path).length < whole.length;
+    lost.filter((it) => it === path).length < old.filter(({ progress }) => !progress).length;
   const isAccepted = (path: string): boolean =>
     isIgnored(nameOfPath(path), read.ignores) ||
     allowancesFor(tableAt(path) ?? "", read).lossMs === Number.POSITIVE_INFINITY;
   const vanished = passing
-    .filter(
-      (path) =>
-        !isShared(path) &&
-        !isAccepted(path) &&
-        !passing.some((it) => it !== path && isWithin(path, it)),
-    )
+    .filter((path) => !passing.some((it) => it !== path && isWithin(path, it)))
+    .filter((path) => !isShared(path) && !isAccepted(path))
     .map((path) => nameOfPath(path));
-  if (vanished.length === 0 || reader.isClosed()) return;
+  if (vanished.length === 0 || reader.isClosed() || reader.application.file.isOnlyTimed) return;
   const why = `${read.at}: without any fault, earlier writes lose their part of ${vanished.join(", ")}`;
-  throw refusal(
-    reader,
-    why,
-    [],
-    `If that is intended, put this above ${read.name}: ${ignoreLinesOf(vanished).join("\n")}`,
-  );
+  const lines = ignoreLinesOf(vanished).join("\n");
+  throw refusal(reader, why, [], `If that is intended, put this above ${read.name}:\n${lines}\n`);
 }

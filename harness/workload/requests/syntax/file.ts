@@ -31,6 +31,8 @@ export interface RequestFile {
   readonly write: Request;
   /** A plain `read` comes first. */
   readonly reads: readonly Read[];
+  /** Its requests are only timed, so the proof need not prepare any check of the data. */
+  readonly isOnlyTimed?: boolean;
   /** Where requests may go, each with its first line. That of the write comes first. */
   readonly origins: readonly Origin[];
   /** Notes for the user on the parts of the file that are not used. */

@@ -216,7 +216,7 @@ export class StepProof {
         reader,
         why,
         [],
-        `If that is intended, put this line above ${read.name}: # @allow loss ${shrinking.join(" ")}`,
+        `If that is intended, put this above ${read.name}:\n# @allow loss ${shrinking.join(" ")}\n`,
       );
     }
     requireNames(reader, counts);
