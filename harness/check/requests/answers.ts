@@ -9,6 +9,7 @@ export const CONTAINER = "{…}";
 /** Stands for values that differ from write to write. */
 export const VARYING = "…";
 export const ID_MASK = "{{id}}";
+export const TIME_MASK = "{{time}}";
 /** Ends the path of a list's rows. */
 export const ROWS = "[*]";
 

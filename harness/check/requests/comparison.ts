@@ -4,10 +4,10 @@
  * same rule to know when to stop waiting.
  */
 import type { ReadAnswer, WriteProgress } from "../../record/request-details.ts";
-import { isNotFound, isServed, keepsEachWrite, meets, mentionsIn, ROWS } from "./answers.ts";
+import { isNotFound, isServed, keepsEachWrite, meets, mentionsIn } from "./answers.ts";
 import { type Difference, differencesOf, type Terms } from "./differences.ts";
 import { lateYardstickOf } from "./slow-work.ts";
-import { nameOfPath, type TableRead } from "./tables.ts";
+import { isIgnored, nameOfPath, type TableRead } from "./tables.ts";
 import { COUNT, FILLED, isWithin, type Trait, timesIn, Yardstick } from "./yardstick.ts";
 
 /** What became of a write, or what one read shows of it. */
@@ -52,6 +52,8 @@ export class Comparison {
   readonly whole: WriteProgress;
   /** By stage. */
   readonly #yardsticks: readonly Yardstick[];
+  /** Those of absent writes. What has changed in all whole writes may have changed in these too. */
+  readonly #unwritten: readonly Yardstick[];
   /** For each stage: whether a write leaves nothing for this read to find. */
   readonly #isBlank: readonly boolean[];
   readonly #findings = new WeakMap<ReadAnswer, Map<string, Finding>>();
@@ -74,6 +76,8 @@ export class Comparison {
     this.isLate = this.#yardsticks.some((yardstick, stage) => yardstick !== proven[stage]);
     this.terms = termsOf(read, [...proven, ...this.#yardsticks]);
     this.usual = this.#yardsticks.at(-1) ?? new Yardstick([]);
+    const late = this.isLate ? [new Yardstick(controls.unwritten)] : [];
+    this.#unwritten = [...proven.slice(0, 1), ...late];
     this.#isBlank = this.#yardsticks.map(
       ({ references }, stage) =>
         stage === 0 || (references.length > 0 && references.every((it) => this.isAbsent(it))),
@@ -156,8 +160,12 @@ export class Comparison {
       return (isNotFound(answer) || isServed(answer)) && answer.values.length === 0;
     if (isNotFound(answer)) return true;
     if (by === "latest") return isServed(answer) && mentionsIn(answer) === 0;
+    return this.#unwritten.some((unwritten) => this.#isLike(answer, unwritten));
+  }
+
+  #isLike(answer: ReadAnswer, unwritten: Yardstick): boolean {
     const results = ({ status, holds }: ReadAnswer): string => `${status} ${holds.join()}`;
-    const [unwritten = this.usual, ...stages] = this.#yardsticks;
+    const stages = this.#yardsticks.slice(1);
     const alike = unwritten.references.filter((it) => results(it) === results(answer));
     if (!alike.some((it) => mentionsIn(it) === mentionsIn(answer))) return false;
     // An application may have one status for "no such id" and for its own failures, but other words.
@@ -219,12 +227,6 @@ export class Comparison {
       .sort((left, right) => left.length - right.length);
     return { fate: "half-done", stages: [], damage: nearest };
   }
-}
-
-/** Whether an `@ignore` names this path or column, or one that encloses it. */
-export function isIgnored(name: string, ignores: readonly string[] = []): boolean {
-  const plain = (text: string): string => text.replaceAll(ROWS, "");
-  return ignores.some((outer) => isWithin(plain(name), plain(outer)));
 }
 
 function termsOf({ notes, ignores, table }: TableRead, yardsticks: readonly Yardstick[]): Terms {

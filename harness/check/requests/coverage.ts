@@ -4,8 +4,9 @@ import type { ReadDescription } from "../../record/request-details.ts";
 import type { RecordedTotals } from "../../record/totals.ts";
 import type { Operation } from "../shared/operations.ts";
 import { type Table, tablesIn } from "../totals/tables.ts";
-import { type Comparison, isIgnored } from "./comparison.ts";
-import { nameOfPath } from "./tables.ts";
+import { TIME_MASK } from "./answers.ts";
+import type { Comparison } from "./comparison.ts";
+import { isIgnored, nameOfPath } from "./tables.ts";
 import { tableOf } from "./writes.ts";
 import { COUNT, FILLED, isWithin } from "./yardstick.ts";
 
@@ -25,6 +26,13 @@ function varyingIn({ usual, terms, read }: Comparison): readonly string[] {
   return [...new Set(names)].filter((name) => !isIgnored(name, read.ignores));
 }
 
+/** The dates and times, which need only be filled. */
+function timesIn({ usual, read }: Comparison): readonly string[] {
+  return usual.paths
+    .filter((path) => usual.commonAt(path).some(({ text }) => text === TIME_MASK))
+    .map((path) => nameOfPath(path, read.table));
+}
+
 /** @param tables those of the read that have moved */
 export function coverageOfRead(
   read: ReadDescription,
@@ -34,7 +42,8 @@ export function coverageOfRead(
 ): CoveredRead {
   const own = comparisons.filter((it) => (it.read.source ?? it.read).name === read.name);
   const store = recorded?.stores.find((it) => it.read === read.name);
-  const varying = own.flatMap(varyingIn);
+  const times = own.flatMap(timesIn);
+  const varying = [...new Set([...own.flatMap(varyingIn), ...times])];
   const covered = (store?.tables ?? []).flatMap(({ name, columns: all }): CoveredTable | [] => {
     const table = tables.find((it) => it.name === name);
     const isById = own.some((it) => it.read.table === name);
@@ -43,6 +52,7 @@ export function coverageOfRead(
       const totals = table?.totals.filter((it) => it.column === column) ?? [];
       const isSummed = totals.some((it) => it.measure !== "filled" && table?.exact.includes(it));
       const isUneven = totals.some((it) => it.measure === "digest" && it.steps === undefined);
+      if (times.includes(name + column)) return true;
       return !isSummed && (isById ? varying.includes(name + column) : isUneven);
     };
     const kept = all.filter((column) => !isIgnored(name + column, read.ignores));

@@ -2,6 +2,7 @@
 import { mapAnswers } from "../../record/packed-reads.ts";
 import type { ReadAllowances, ReadAnswer, ReadDescription } from "../../record/request-details.ts";
 import { ROWS } from "./answers.ts";
+import { isWithin } from "./yardstick.ts";
 
 /** A read, or one table of a `COUNT`. That one's paths start with `$[*]`. */
 export interface TableRead extends ReadDescription {
@@ -26,6 +27,12 @@ export function nameOfPath(path: string, table = tableAt(path)): string {
   const inner = path.replace(/\.sum\(\)$/, "");
   if (table === undefined) return inner.replace(/\[\*\]$/, "");
   return table + inner.replace(/^("(?:[^"\\]|\\.)*"|\$)/, "").replaceAll(ROWS, "");
+}
+
+/** Whether an `@ignore` names this path or column, or one that encloses it. */
+export function isIgnored(name: string, ignores: readonly string[] = []): boolean {
+  const plain = (text: string): string => text.replaceAll(ROWS, "");
+  return ignores.some((outer) => isWithin(plain(name), plain(outer)));
 }
 
 /** The lines that apply to a table or a total: its own, and those of its whole read. */
@@ -85,8 +92,15 @@ export function tablesOf(
   );
   const tables = [...new Set([...namesIn(read.proof.stages.flat()), ...late])].sort();
   const { restless = [], growing = [], passing = [] } = read.notes;
-  const isLeftOut = (table: string): boolean =>
-    Boolean(read.ignores?.includes(table)) || [...growing, ...passing].includes(stepOfTable(table));
+  const references = [...read.proof.stages, ...read.controls.proven].flat();
+  const paths = [...new Set(references.flatMap(({ values }) => values.map(({ path }) => path)))];
+  const isLeftOut = (table: string): boolean => {
+    const ignores = read.ignores?.filter((name) => isWithin(name, table));
+    const isSkipped = (path: string): boolean =>
+      isIgnored(nameOfPath(path), ignores) ||
+      [...growing, ...passing].some((outer) => isWithin(path, outer));
+    return paths.filter((path) => tableAt(path) === table).every(isSkipped);
+  };
   return tables.flatMap((table) => {
     if (isLeftOut(table)) return [];
     const step = stepOfTable(table);

@@ -7,6 +7,7 @@ import { CONTAINER, ID_MASK, isFailure, isServed, meets, VARYING } from "../requ
 import { isStalled } from "../requests/read-state.ts";
 import { hasTrace, isDoubled, isMiss, type Reading } from "../requests/readings.ts";
 import { nameOfPath } from "../requests/tables.ts";
+import { isWithin } from "../requests/yardstick.ts";
 import { groupBy } from "../shared/stats.ts";
 import { typedName } from "../totals/wording.ts";
 
@@ -74,8 +75,12 @@ function differsInPaths({ fate, answer, damage }: Reading, kinds: readonly strin
 }
 
 function ignoring(readings: readonly Reading[]): Lines {
-  const namesIn = ({ damage, read }: Reading): readonly string[] =>
-    damage.map(({ path }) => nameOfPath(path, read.table));
+  const namesIn = ({ damage, read, comparison }: Reading): readonly string[] => {
+    // An absent write has left no part of a row that it shares with others.
+    const paths = damage.length > 0 ? damage.map(({ path }) => path) : comparison.usual.paths;
+    const outer = paths.filter((path) => !paths.some((it) => it !== path && isWithin(path, it)));
+    return outer.map((path) => nameOfPath(path, read.table));
+  };
   const ignore = [...groupBy(readings, placeOf)].map(([above, own]) => ({
     lines: ignoreLinesOf(own.flatMap(namesIn)),
     above,
@@ -128,12 +133,11 @@ function forLosses(
     return isWhole ? { allow: { line, above: ["the write"] } } : allowing(line, kinds);
   const ofReplies = misses.filter(({ read }) => read.by !== "rows");
   if (!ofReplies.every((it) => differsInPaths(it, ["missing", "changed", "copied"]))) return {};
+  const ofTables = kinds.filter(({ read }) => read.by === "rows");
+  const hasOwnRows = ({ comparison }: Reading): boolean => comparison.usual.paths.includes("$[*]");
   return {
-    ...allowing(
-      "# @allow loss",
-      kinds.filter(({ read }) => read.by === "rows"),
-    ),
-    ...ignoring(ofReplies),
+    ...allowing("# @allow loss", ofTables.filter(hasOwnRows)),
+    ...ignoring([...ofReplies, ...ofTables.filter((it) => !hasOwnRows(it))]),
   };
 }
 
@@ -161,7 +165,9 @@ export function linesFor(cases: readonly Case[], files: FilesFinding | undefined
     check === "atomicity" || !write.readings.some(isChanged)
       ? undoneLinesFor(write.readings)
       : undefined;
-  if (check === "atomicity" && files === undefined) {
+  // A table that loses old writes too explains why the others have more.
+  const isOfAge = cases.every((it) => it.write.readings.filter(isMiss).every(lacksOldWrites));
+  if (check === "atomicity" && files === undefined && !(isOfAge && write.readings.some(isMiss))) {
     if (undone !== undefined) return { undone };
     return allowing(
       "# @allow partial",

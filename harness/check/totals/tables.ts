@@ -1,8 +1,7 @@
 /** Decides from the proof what is required of each table's totals. A `@total` counts as a table. */
 import type { ReadAllowances, ReadDescription } from "../../record/request-details.ts";
 import type { RecordedTotals } from "../../record/totals.ts";
-import { isIgnored } from "../requests/comparison.ts";
-import { allowancesFor } from "../requests/tables.ts";
+import { allowancesFor, isIgnored } from "../requests/tables.ts";
 import { groupBy } from "../shared/stats.ts";
 import { isAmount, stepOf, type Total, totalsOf } from "./steps.ts";
 

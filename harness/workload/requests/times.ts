@@ -1,6 +1,5 @@
 /** Masks dates and times. A short proof would take today's date for a value that never changes. */
-
-export const TIME_MASK = "{{time}}";
+import { TIME_MASK } from "../../check/requests/answers.ts";
 
 const MONTH = String.raw`(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?`;
 const DAY = String.raw`\d\d?(?:st|nd|rd|th|\.)?`;

@@ -3,8 +3,7 @@
  * so the proof sees what changes with age, and what changes with other writes.
  */
 import { isServed, showsWrite } from "../../../check/requests/answers.ts";
-import { isIgnored } from "../../../check/requests/comparison.ts";
-import { allowancesFor, nameOfPath, tableAt } from "../../../check/requests/tables.ts";
+import { allowancesFor, isIgnored, nameOfPath, tableAt } from "../../../check/requests/tables.ts";
 import { COUNT, isWithin, timesIn, traitsOf } from "../../../check/requests/yardstick.ts";
 import { ignoreLinesOf } from "../../../check/stories/lines.ts";
 import type { ReadAnswer } from "../../../record/request-details.ts";

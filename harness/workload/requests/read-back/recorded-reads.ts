@@ -1,5 +1,5 @@
 /** Puts the answers of a request file's final reads into the history, without the user's other data. */
-import { CONTAINER, isServed, VARYING } from "../../../check/requests/answers.ts";
+import { CONTAINER, isServed, TIME_MASK, VARYING } from "../../../check/requests/answers.ts";
 import { Comparison } from "../../../check/requests/comparison.ts";
 import { stepOfTable } from "../../../check/requests/tables.ts";
 import { countsOf } from "../../../check/shared/stats.ts";
@@ -114,8 +114,8 @@ function withoutOwnValues(read: ReadDescription): ReadDescription {
 }
 
 /** Whether it is a text of the application's, and none that the write has sent. */
-function hasText({ value, sent }: ReplyValue): boolean {
-  return value !== null && value !== CONTAINER && value !== VARYING && !sent?.includes(value);
+function hasText({ value, sent = [] }: ReplyValue): boolean {
+  return value !== null && ![CONTAINER, VARYING, TIME_MASK, ...sent].includes(value);
 }
 
 /** Numbers each distinct text, except at the paths where some write differs. */
