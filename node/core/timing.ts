@@ -36,10 +36,8 @@ export interface Timing {
   readonly diskStall: Milliseconds;
   /** Interval between attempts to reconnect a path. */
   readonly redial: Milliseconds;
-  /** How long a session must have been open before a resync starts. */
+  /** How long a session must have been open before a resync starts, except after a restart. */
   readonly rejoin: Milliseconds;
-  /** The same for a peer that has restarted, unless it keeps crashing or its link flaps. Default 0. */
-  readonly rejoinRestarted?: Milliseconds;
   /** How long the preferred quorum service must be reachable before the pair returns to it. */
   readonly quorumBack: Milliseconds;
   /**

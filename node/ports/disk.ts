@@ -5,8 +5,8 @@
  */
 export interface RawDisk {
   /**
-   * The end offset of the furthest write, including cached ones, possibly rounded up to a sector. 0
-   * if nothing was ever written.
+   * The end offset of the furthest write or extension, including cached ones, possibly rounded up
+   * to a sector. 0 if nothing was ever written.
    */
   readonly size: number;
   /**
@@ -22,6 +22,8 @@ export interface RawDisk {
    * @param isGiven true if `bytes` will not change again, so the disk may keep it without a copy
    */
   write(offset: number, bytes: Uint8Array, isGiven?: boolean): void;
+  /** Raises `size` without writing. It is cached, and fails, like a write. */
+  extend(size: number): void;
   /**
    * Makes every earlier write durable. Calls complete in order, and queued calls share one flush.
    *

@@ -70,6 +70,8 @@ export class SimDisk implements RawDisk {
   #given = 0;
   /** The last write that the current flush covers; null if idle. */
   #flushing: number | null = null;
+  /** The size that the current flush makes durable. */
+  #flushingSize = 0;
   #life = 0;
   #fault: DiskFault = { kind: "none" };
   #bitten = 0;
@@ -116,6 +118,10 @@ export class SimDisk implements RawDisk {
       this.#fault.kind === "stall" ? [] : destaged(this.#seed, this.#given, wholeSectors(range));
     if (runs.length === 0) this.#cache.push(range);
     else this.#writeBack(range, runs);
+  }
+
+  extend(size: number): void {
+    this.#visible.size = Math.max(this.#visible.size, size);
   }
 
   flush(done: (error: string | null) => void): void {
@@ -319,6 +325,7 @@ export class SimDisk implements RawDisk {
 
   #beginFlush(): void {
     this.#flushing = this.#given;
+    this.#flushingSize = this.size;
     const life = this.#life;
     this.#options.clock.after(this.#latency(), () => {
       if (life === this.#life) this.#endFlush(life);
@@ -339,6 +346,7 @@ export class SimDisk implements RawDisk {
     if (failure === null) {
       const ranges = this.#cache.filter(({ write }) => write <= upTo);
       this.#cache = this.#cache.filter(({ write }) => write > upTo);
+      this.#durable.size = Math.max(this.#durable.size, this.#flushingSize);
       this.#land(ranges);
     }
     this.#flushing = null;

@@ -4,7 +4,7 @@ import { BLOCK_SIZE, eachBlock } from "../../../node/core/units.ts";
 const ZEROS = new Uint8Array(BLOCK_SIZE);
 
 export class SparseBytes {
-  /** End of the last byte ever written. */
+  /** The length of the file: at least the end of the last byte written. */
   size = 0;
   #chunks = new Map<number, Uint8Array>();
   /** Unshared chunks, which can be changed in place. */
@@ -33,6 +33,14 @@ export class SparseBytes {
     eachBlock(offset, bytes.length, (index, start, at, count) =>
       this.#writePiece(index, start, bytes.subarray(at, at + count)),
     );
+  }
+
+  truncate(size: number): void {
+    if (size >= this.size) return;
+    const kept = Math.ceil(size / BLOCK_SIZE);
+    this.write(size, new Uint8Array(kept * BLOCK_SIZE - size));
+    for (const index of this.#chunks.keys()) if (index >= kept) this.#chunks.delete(index);
+    this.size = size;
   }
 
   /** Takes over the other's content. */

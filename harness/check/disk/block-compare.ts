@@ -230,7 +230,7 @@ function readBlock(
 }
 
 function badnessOf(side: Side, sum: Buffer, contents: BlockContents, lba: number): string | null {
-  if (sum.readUInt32LE(12) !== crc32(sum.subarray(0, 12)) || sum.readUInt16LE(10) !== 1) {
+  if (sum.readUInt32LE(12) !== crc32(sum.subarray(0, 12)) || (sum.readUInt16LE(10) | 2) !== 3) {
     return "the checksum entry is corrupt";
   }
   if (sum.readUInt32LE(4) !== lba || sum.readUInt16LE(8) !== side.volume.volume) {

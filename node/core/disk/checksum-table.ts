@@ -10,10 +10,13 @@ import { type Lba, SECTOR_SIZE } from "../units.ts";
 import { type ChangedSector, differingSectors, takeAscending } from "./sectors.ts";
 import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
-/** An entry holds the block's checksum, address and volume, a flag, and a CRC-32 of those. */
+/** An entry holds the block's checksum, address and volume, flags, and a CRC-32 of those. */
 export const ENTRY_SIZE = 16;
 const CRC_OFFSET = 12;
+const FLAGS_OFFSET = 10;
 const WRITTEN_FLAG = 1;
+/** The block was found corrupt, so a mismatch at a later start is not a torn write. */
+const CORRUPT_FLAG = 2;
 
 /** Scratch space for one entry. Creating views costs more than checking it. */
 const entryBytes = new Uint8Array(ENTRY_SIZE);
@@ -113,7 +116,25 @@ export class ChecksumTable {
     return this.#writtenCount;
   }
 
+  isMarkedCorrupt(lba: Lba): boolean {
+    const chunk = this.#chunks[Math.floor(lba / CHUNK_BLOCKS)];
+    const flags = chunk?.getUint16((lba % CHUNK_BLOCKS) * ENTRY_SIZE + FLAGS_OFFSET, true);
+    return flags === (WRITTEN_FLAG | CORRUPT_FLAG);
+  }
+
+  /** Leaves an empty or damaged entry as it is. */
+  markCorrupt(lba: Lba, isCorrupt: boolean): void {
+    const entry = this.entryOf(lba);
+    if (entry?.kind === "written" && this.isMarkedCorrupt(lba) !== isCorrupt)
+      this.#put(lba, entry.sum, isCorrupt);
+  }
+
+  /** The mark of a corrupt block stays, because the new entry may be durable before its data. */
   set(lba: Lba, sum: number): void {
+    this.#put(lba, sum, this.isMarkedCorrupt(lba));
+  }
+
+  #put(lba: Lba, sum: number, isCorrupt: boolean): void {
     const { blocks, volume } = this.#place;
     invariant(Number.isInteger(lba) && lba >= 0 && lba < blocks, "a block lies in its volume");
     if (this.sumOf(lba) === null) this.#writtenCount += 1;
@@ -123,7 +144,7 @@ export class ChecksumTable {
     chunk.setUint32(start, sum, true);
     chunk.setUint32(start + 4, lba, true);
     chunk.setUint16(start + 8, volume, true);
-    chunk.setUint16(start + 10, WRITTEN_FLAG, true);
+    chunk.setUint16(start + FLAGS_OFFSET, WRITTEN_FLAG | (isCorrupt ? CORRUPT_FLAG : 0), true);
     const crc = this.#reader.crc32(this.#bytesAt(offset, CRC_OFFSET));
     chunk.setUint32(start + CRC_OFFSET, crc, true);
     this.#changed.add(Math.floor(offset / SECTOR_SIZE));
@@ -188,7 +209,7 @@ function decodeEntry(crc32: Crc32, bytes: Uint8Array, volume: VolumeId, lba: Lba
   entryBytes.set(bytes);
   const sum = entryView.getUint32(0, true);
   const address = entryView.getUint32(4, true);
-  const volumeAndFlags = entryView.getUint32(8, true);
+  const volumeAndFlags = entryView.getUint32(8, true) & ~(CORRUPT_FLAG << 16);
   const crc = entryView.getUint32(CRC_OFFSET, true);
   const isOwn = address === lba && volumeAndFlags === (volume | (WRITTEN_FLAG << 16));
   return isOwn && crc === crc32(crcInput) ? { kind: "written", sum } : { kind: "bad" };

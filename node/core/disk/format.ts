@@ -39,6 +39,10 @@ export interface DiskBytes {
    * copy
    */
   write(offset: number, bytes: Uint8Array, isImmutable?: boolean): void;
+  /** The length of the file. A medium of fixed size has neither this nor `extend`. */
+  readonly size?: number;
+  /** Makes the file at least this long. Like a write, that is durable after the next flush. */
+  extend?(size: number): void;
 }
 
 /** A disk, with the CRC function of the platform. The core imports no library itself. */

@@ -26,6 +26,13 @@ export type DiskOp =
     }
   /** Sets the dirty map's bits for every block of these extents. */
   | { readonly op: "dirty-extents"; readonly volume: VolumeId; readonly extents: readonly number[] }
+  /** Marks blocks as known to be corrupt, or removes that mark. A write leaves it in place. */
+  | {
+      readonly op: "corrupt";
+      readonly volume: VolumeId;
+      readonly set: readonly Lba[];
+      readonly clear: readonly Lba[];
+    }
   | ({ readonly op: "block" } & ReadBlock);
 
 /** What a host finds on its disk at start. */
@@ -64,6 +71,8 @@ export interface CorruptBlock {
   readonly sum: number | null;
   /** The block's actual contents. */
   readonly data: Uint8Array;
+  /** It was found corrupt before, or lies beyond the end of a truncated file. */
+  readonly isMarked?: boolean;
 }
 
 /** A block as it is on the disk. */

@@ -37,6 +37,8 @@ const HEADER_SIZE = 32;
 const APPLIED_BOOT_OFFSET = 16;
 const APPLIED_NUMBER_OFFSET = 32;
 const APPLIED_CRC_OFFSET = 40;
+/** 1 if the file is extended before its blocks are written (file-length.ts). */
+export const APPLIED_EXTENDS_OFFSET = 52;
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
@@ -91,6 +93,7 @@ export function encodeApplied(
   putId(bytes, APPLIED_BOOT_OFFSET, applied.boot);
   putUint64(view, APPLIED_NUMBER_OFFSET, applied.number);
   view.setUint32(APPLIED_CRC_OFFSET, crc32(bytes.subarray(0, APPLIED_CRC_OFFSET)), true);
+  view.setUint8(APPLIED_EXTENDS_OFFSET, 1);
   return bytes;
 }
 

@@ -18,6 +18,7 @@ import { atOnce } from "../turns.ts";
 import { BLOCK_SIZE, extentOf, type Lba, SECTOR_SIZE } from "../units.ts";
 import type { Bitmap } from "./bitmap.ts";
 import type { ChecksumTable } from "./checksum-table.ts";
+import { extendOver, markTruncatedBlocks } from "./file-length.ts";
 import {
   type DiskBytes,
   encodeSuperblock,
@@ -77,6 +78,8 @@ interface OpenDisk {
   readonly appliedSector: Uint8Array;
   readonly volumes: ReadonlyMap<VolumeId, OpenVolume>;
   readonly count: WrittenCount;
+  /** The file covers the extents whose intent bits were found set. */
+  isExtended: boolean;
 }
 
 export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity) {
@@ -175,9 +178,15 @@ function* load(
     appliedSequence: applied?.sequence ?? 0,
     appliedSector: new Uint8Array(SECTOR_SIZE),
     volumes,
+    isExtended: false,
   };
+  const recorded = recordedCount(medium, layout, applied?.number ?? 0);
+  if (!mayBeTornAnywhere(page))
+    markTruncatedBlocks(raw, layout, [...volumes.values()], written - recorded);
   const verified = new Map<VolumeId, VerifiedVolume>();
   for (const [id, volume] of volumes) verified.set(id, yield* verify(medium, volume, page));
+  // The marks are durable before any commit extends the file again.
+  for (const volume of volumes.values()) writeChangedSectors(raw, volume);
   // An applied record from a different boot than the page's does not describe this copy.
   const isOfThisBoot = applied !== null && applied.boot === page?.vmBoot?.id;
   const contents: DiskContents = {
@@ -188,7 +197,7 @@ function* load(
     sums: new Map(Array.from(verified, ([id, { sums }]) => [id, sums])),
     torn: Array.from(verified.values()).flatMap(({ torn }) => torn),
     corrupt: Array.from(verified.values()).flatMap(({ corrupt }) => corrupt),
-    lostEntries: Math.max(0, recordedCount(medium, layout, applied?.number ?? 0) - written),
+    lostEntries: Math.max(0, recorded - written),
   };
   return { disk, contents };
 }
@@ -219,17 +228,20 @@ function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number
  * A resync target accepts blocks without intent bits, so any of its blocks may be torn. The same
  * holds for a copy whose page is lost.
  */
+function mayBeTornAnywhere(page: Page | null): boolean {
+  return page === null || page.copy === "inconsistent";
+}
+
 function verify(
   { raw, crc32 }: Medium,
   volume: OpenVolume,
   page: Page | null,
 ): Generator<void, VerifiedVolume> {
   const intents = volume.intents.indices();
-  const mayBeTornAnywhere = page === null || page.copy === "inconsistent";
   return verifyVolume(
     { read: raw.read.bind(raw), crc32 },
     volume,
-    (lba) => mayBeTornAnywhere || intents.has(extentOf(lba)),
+    (lba) => mayBeTornAnywhere(page) || intents.has(extentOf(lba)),
   );
 }
 
@@ -266,8 +278,14 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
         applied = op;
         break;
       case "intents":
+        extendOver(medium.raw, volumeOf(disk, op.volume), op.set);
+        changeBits(volumeOf(disk, op.volume).intents, op);
+        break;
       case "dirty":
-        changeBits(volumeOf(disk, op.volume)[op.op], op);
+        changeBits(volumeOf(disk, op.volume).dirty, op);
+        break;
+      case "corrupt":
+        changeMarks(volumeOf(disk, op.volume).sums, op);
         break;
       case "dirty-extents":
         volumeOf(disk, op.volume).dirty.setExtents(op.extents);
@@ -279,7 +297,11 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
         unreachable(op);
     }
   }
-  for (const volume of disk.volumes.values()) writeChangedSectors(medium.raw, volume);
+  for (const volume of disk.volumes.values()) {
+    if (!disk.isExtended) extendOver(medium.raw, volume, volume.intents.indices());
+    writeChangedSectors(medium.raw, volume);
+  }
+  disk.isExtended = true;
   disk.headers.restoreDamaged();
   const isFirstStart = disk.appliedSequence === 0 && page?.page.startId != null;
   if (applied !== null || isFirstStart) writeApplied(medium, disk, applied ?? NOTHING_APPLIED);
@@ -289,6 +311,11 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
 function changeBits(bitmap: Bitmap, change: Extract<DiskOp, { readonly set: unknown }>): void {
   for (const index of change.set) bitmap.set(index);
   for (const index of change.clear) bitmap.clear(index);
+}
+
+function changeMarks(sums: ChecksumTable, change: OpOf<"corrupt">): void {
+  for (const lba of change.clear) sums.markCorrupt(lba, false);
+  for (const lba of change.set) sums.markCorrupt(lba, true);
 }
 
 function writeBlock(raw: DiskBytes, volume: OpenVolume, block: OpOf<"block">): void {

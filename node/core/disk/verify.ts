@@ -20,7 +20,10 @@ export interface VerifiedVolume {
   readonly corrupt: readonly CorruptBlock[];
 }
 
-/** A block with an empty entry was never written, whatever its bytes are. */
+/**
+ * A block with an empty entry was never written, whatever its bytes are. An intact block loses its
+ * mark as corrupt.
+ */
 export function* verifyVolume(
   { read }: DiskReader,
   { layout, sums: table }: { readonly layout: VolumeLayout; readonly sums: ChecksumTable },
@@ -34,6 +37,8 @@ export function* verifyVolume(
     const sum = sumOfBlock(bytes);
     sums[lba] = sum;
     const isIntact = entry.kind === "written" && entry.sum === sum;
+    const isMarked = table.isMarkedCorrupt(lba);
+    if (isIntact && isMarked) table.markCorrupt(lba, false);
     if (isIntact) return;
     const stored = entry.kind === "written" ? entry.sum : null;
     (mayBeTorn(lba) ? torn : corrupt).push({
@@ -41,6 +46,7 @@ export function* verifyVolume(
       lba,
       sum: stored,
       data: new Uint8Array(bytes),
+      ...(isMarked && { isMarked }),
     });
   };
   for (const { first, count } of writtenRuns(table)) {

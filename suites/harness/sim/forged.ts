@@ -37,6 +37,9 @@ export interface Forged {
   readonly applied?: { readonly boot: RandomId; readonly number: number };
   readonly peek?: Partial<HostPeek> | null;
   readonly sums?: Readonly<Record<BlockKey, number>>;
+  /** Blocks that fail their checksum, and those beyond the end of the file. */
+  readonly bad?: readonly BlockKey[];
+  readonly cutOff?: readonly BlockKey[];
   /** Blocks without a checksum entry. */
   readonly unwritten?: readonly BlockKey[];
   readonly intents?: readonly BlockKey[];
@@ -67,8 +70,10 @@ export function look(name: string, forged: Forged = {}): HostView {
         ? ZERO_BLOCK_SUM
         : (forged.sums?.[key] ?? ZERO_BLOCK_SUM),
     isTorn: () => false,
+    isBad: (key) => forged.bad?.includes(key) ?? false,
+    isCutOff: (key) => forged.cutOff?.includes(key) ?? false,
     blocksIn: () => [],
-    blocks: () => [],
+    blocks: () => forged.bad ?? [],
     land: () => ({
       isPage: false,
       isApplied: false,

@@ -202,6 +202,11 @@ await t.test("peer-current", (t) => {
   const torn = { sums: { [X]: 77 } };
   t.match(checked(holds, {}), /b holds version 0 of block 0\/7, version 1 is complete/);
   t.match(checked(holds, torn), /version -1/);
+  const outdated = pair(holds, {}).hosts.map((host) => ({
+    ...host,
+    isOutdated: host.name === "b",
+  }));
+  t.equal(peerCurrent(outdated, guestWrites, completed, [X]), null, "the peer of a lost copy");
   t.equal(
     checked(holds, { ...torn, intents: [X] }),
     null,
@@ -257,6 +262,9 @@ await t.test("intent-first", (t) => {
   t.match(intentFirst(late, [source], [X]), /b writes block 0\/7 before/);
   const image = { ...late, isUntrusted: true };
   t.equal(intentFirst(image, [source], [X]), null, "it gets a full resync");
+  const quarantined = look("b", { right: "none", copy: "inconsistent" });
+  t.match(intentFirst(quarantined, [], [X]), /b writes block 0\/7 before/);
+  t.equal(intentFirst({ ...quarantined, isUntrusted: true }, [], [X]), null, "it is damaged");
   const pageless = { ...look("b"), image: { ...look("b").image, page: () => null } };
   t.match(intentFirst(pageless, [source], [X]), /b writes block 0\/7 before/);
   const lost = { ...pageless, isUntrusted: true };

@@ -46,6 +46,11 @@ await t.test("a repair with the peer's data needs no intent bit", async (t) => {
     isExempt({ damage: STILL_DAMAGED, host: { copy: "ahead" } }),
     "on a standalone host that has not booted the VM yet",
   );
+  const running = { copy: "ahead", peek: { running: true } } as const;
+  t.ok(
+    isExempt({ damage: STILL_DAMAGED, host: { ...running, bad: [BLOCK] } }),
+    "of a bad block under a VM that runs on a standalone host",
+  );
 });
 
 await t.test("any other write needs its intent bit", async (t) => {

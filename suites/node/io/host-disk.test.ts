@@ -32,6 +32,7 @@ await t.test("resync blocks that arrive together are flushed in parts", async (t
       bytes.set(part, offset);
       if (offset >= DATA) given += 1;
     },
+    extend: () => undefined,
     flush(done) {
       flushed.push(given);
       given = 0;
@@ -70,6 +71,7 @@ function memoryDevice(): FileDevice {
     figures: { asked: 0, made: 0 },
     read: (offset, length) => bytes.slice(offset, offset + length),
     write: (offset, part) => bytes.set(part, offset),
+    extend: () => undefined,
     flush: (done) => void setImmediate(done, null),
     reopen: () => undefined,
     close: () => undefined,

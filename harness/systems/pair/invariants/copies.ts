@@ -57,7 +57,10 @@ export function learnTorn(
   }
 }
 
-/** Unless a host is standalone, both disks have every completed write or a later one. */
+/**
+ * Unless a host is standalone, both disks have every completed write or a later one. A standalone
+ * host that loses its right through damage does not make its peer current.
+ */
 export function peerCurrent(
   hosts: readonly HostView[],
   ledger: Ledger,
@@ -68,7 +71,7 @@ export function peerCurrent(
   for (const key of keys) {
     const wanted = completed.get(key) ?? 0;
     for (const host of hosts) {
-      if (host.isUntrusted) continue;
+      if (host.isUntrusted || host.isOutdated === true) continue;
       const found = versionAt(host, ledger, key);
       if (found >= wanted) continue;
       return `${host.name} holds version ${found} of ${nameOfKey(key)}, version ${wanted} is complete`;
@@ -110,11 +113,12 @@ export function intentFirst(
     page?.copy === "inconsistent"
       ? hosts.find((other) => other !== host && rightIn(other) === "sole")
       : undefined;
-  // A snapshot from an earlier resync, or a disk that lost both pages, is copied in full. Its
-  // startup seals torn blocks.
+  // A snapshot from an earlier resync, a quarantined disk, or one that lost both pages, is copied
+  // in full. Its startup seals torn blocks.
   const isFromEarlierResync =
     source !== undefined && page?.resyncFrom?.id !== source.image.page()?.gen?.id;
-  if (isUntrusted && (page === null || isFromEarlierResync)) return null;
+  const isQuarantined = page?.copy === "inconsistent" && page.resyncFrom === null;
+  if (isUntrusted && (page === null || isQuarantined || isFromEarlierResync)) return null;
   const cold = keys.find((key) => !image.hasIntent(key) && source?.image.hasDirty(key) !== true);
   return cold === undefined
     ? null

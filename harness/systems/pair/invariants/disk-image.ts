@@ -127,11 +127,31 @@ export class DiskImage {
 
   /** The checksum of the block as a host reads it: zeros if it has no checksum entry. */
   sumRead(key: BlockKey): number {
-    const id = Math.floor(key / VOLUME_FACTOR);
-    const layout = this.#layout?.volumes.find(({ volume }) => volume === id);
+    const layout = this.#layoutOf(key);
     if (layout === undefined) return ZERO_BLOCK_SUM;
     const entry = this.#disk.read(layout.sums + ENTRY_SIZE * (key % VOLUME_FACTOR), ENTRY_SIZE);
     return isBlank(entry) ? ZERO_BLOCK_SUM : (this.sum(key) ?? ZERO_BLOCK_SUM);
+  }
+
+  /** The block has a valid checksum entry, and its bytes do not match that. */
+  isBad(key: BlockKey): boolean {
+    const layout = this.#layoutOf(key);
+    if (layout === undefined) return false;
+    const offset: number = layout.sums + ENTRY_SIZE * (key % VOLUME_FACTOR);
+    const entry: Buffer = Buffer.from(this.#disk.read(offset, ENTRY_SIZE));
+    const isValid: boolean = entry.readUInt32LE(12) === crc32(entry.subarray(0, 12));
+    return isValid && entry.readUInt32LE(0) !== (this.sum(key) ?? ZERO_BLOCK_SUM);
+  }
+
+  /** The file ended before the end of this block when the image was made. */
+  isCutOff(key: BlockKey): boolean {
+    const data: number = this.#layoutOf(key)?.data ?? 0;
+    return data + BLOCK_SIZE * ((key % VOLUME_FACTOR) + 1) > this.#disk.size;
+  }
+
+  #layoutOf(key: BlockKey): VolumeLayout | undefined {
+    const id = Math.floor(key / VOLUME_FACTOR);
+    return this.#layout?.volumes.find(({ volume }) => volume === id);
   }
 
   /** The size of all volumes, in blocks. */

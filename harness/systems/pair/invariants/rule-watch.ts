@@ -23,6 +23,7 @@ import {
   noSilentDivergence,
   peerCurrent,
 } from "./copies.ts";
+import { checkDamagedHost } from "./damaged-host.ts";
 import { type BlockKey, DiskImage } from "./disk-image.ts";
 import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { Ledger } from "./ledger.ts";
@@ -84,7 +85,8 @@ export class RuleWatch implements Watch {
   }
 
   effect(name: string, effect: HostEffect): void {
-    this.#checkDamage(name, effect);
+    const actor = this.#find(name);
+    if (actor?.wasDamaged === true) checkDamagedHost(actor, effect, this.#ledger, this.#check);
     if (effect.kind === "commit") this.#commit(name, effect.ops);
     // A reload drops the cache and the VM, as a crash does.
     else if (effect.kind === "reload-disk") this.died(name);
@@ -130,19 +132,6 @@ export class RuleWatch implements Watch {
     }
   }
 
-  #checkDamage(name: string, effect: HostEffect): void {
-    const host = this.#find(name);
-    if (host?.wasDamaged !== true) return;
-    const { damage } = host;
-    if (effect.kind === "note") damage.noted(effect.note);
-    else if (effect.kind === "check-disk") this.#check("scrub-reports", damage.scrubReports());
-    // An operator who forces a boot accepts the loss of what that copy lacks.
-    else if (effect.kind === "read-blocks" && host.peek?.running === true && !wasForced(host))
-      damage.reading(effect, this.#ledger);
-    else if (effect.kind === "send-peer" && effect.frame.body.kind === "copy")
-      this.#check("damage-contained", damage.damageContained(effect.frame.body, this.#ledger));
-  }
-
   /** Checks a VM's boot disk at its first input: a paused host may start a VM it never runs. */
   #checkBootBlocks(name: string, { id }: VmBoot): void {
     const started = this.#started.get(name);
@@ -155,7 +144,7 @@ export class RuleWatch implements Watch {
   }
 
   programStarted(name: string, vmBoot: VmBoot): ReturnType<Watch["programStarted"]> {
-    const check = (rule: RuleName, finding: Finding): void => this.#check(rule, finding);
+    const check = this.#check;
     return watchProgram(name, vmBoot, { view: this.#currentView(), ledger: this.#ledger, check });
   }
 
@@ -178,6 +167,7 @@ export class RuleWatch implements Watch {
     const view = this.#currentView();
     const host = this.#refresh(name);
     if (host !== null) this.#standby.stepped(host);
+    if (host?.wasDamaged === true && host.peek !== null) host.unexplained.stepped(host.peek);
     this.#check("one-runner", oneRunner(view));
     if (host !== null) this.#check("stale-never-boots", staleNeverBoots(host));
     this.#check("no-orphan-vm", this.#orphans.check(view, this.#options.stepUs));
@@ -233,6 +223,8 @@ export class RuleWatch implements Watch {
       this.#check("maps-joined", mapsJoined(host, view.hosts, landing.cold));
     const isAdopted = host.isUntrusted && wasTarget && host.image.page()?.copy === "in-sync";
     if (isAdopted) host.isUntrusted = false;
+    if (wasStandalone && rightIn(host) === "elected")
+      for (const paired of this.#watched) paired.isOutdated = false;
     if (isPage) this.#followSplit(view);
     compareCopies(this.#watched, blocks, this.#differing);
     if (isPage) {
@@ -267,6 +259,7 @@ export class RuleWatch implements Watch {
     this.#lockstep.hostDied(name);
     if (host !== null) learnTorn(host, this.#ledger, host.image.blocks());
     host?.damage.reset();
+    host?.unexplained.died();
     const damaged = host?.disk.unmask() ?? null;
     if (damaged !== null) this.replaced(name, damaged);
     this.#checkAll();
@@ -275,12 +268,15 @@ export class RuleWatch implements Watch {
   replaced(name: string, ranges: Parameters<Watch["replaced"]>[1]): void {
     const host = this.#find(name);
     if (host === null) return;
+    if (rightIn(host) === "sole") for (const peer of this.#watched) peer.isOutdated = peer !== host;
+    const before = host.image;
     host.image = new DiskImage(host.disk.source());
     host.reach.clear();
     host.writes.clear();
     host.isUntrusted = true;
     host.wasDamaged = true;
     const { blocks } = host.image.land(ranges);
+    host.unexplained.replaced(before, host.image);
     compareCopies(this.#watched, [...this.#completed.keys(), ...blocks], this.#differing);
   }
 
@@ -349,10 +345,10 @@ export class RuleWatch implements Watch {
     this.#check("peer-current", peerCurrent(view.hosts, this.#ledger, this.#completed, keys));
   }
 
-  #check(name: RuleName, finding: Finding): void {
+  readonly #check = (name: RuleName, finding: Finding): void => {
     if (finding === null || (this.#isSplit && SPLIT_RULES.has(name))) return;
     this.#options.violated(name, finding);
-  }
+  };
 
   /** Tracks a permitted or forced split. Its end discards one side, so the bookkeeping restarts. */
   #followSplit({ hosts }: PairView): void {

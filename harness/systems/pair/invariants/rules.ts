@@ -34,6 +34,8 @@ export const RULES = [
   "maps-joined",
   "cleared-when-equal",
   "damage-contained",
+  "damage-refused",
+  "resync-can-end",
   "scrub-reports",
   "last-write-read",
   "reply-has-lease",

@@ -19,6 +19,8 @@ export interface HostView {
   readonly writes: Pick<HeldWrites, "at">;
   /** The disk was damaged or replaced and is not yet resynced, so its contents are not checked. */
   readonly isUntrusted: boolean;
+  /** The peer was standalone when its disk was damaged, and the hosts have not paired since. */
+  readonly isOutdated?: boolean;
 }
 
 export interface PairView {

@@ -14,6 +14,7 @@ import { type BlockKey, DiskImage, keyOf } from "./disk-image.ts";
 import { HeldWrites, type Submitted } from "./held-writes.ts";
 import type { GuestVersion, Ledger } from "./ledger.ts";
 import { MaskedDisk } from "./masked-disk.ts";
+import { UnexplainedDamage } from "./unexplained-damage.ts";
 import type { HostView, PairView } from "./view.ts";
 
 export interface ObservedHost extends Pick<HostView, "name" | "clock"> {
@@ -24,11 +25,13 @@ export interface ObservedHost extends Pick<HostView, "name" | "clock"> {
 
 export interface Watched extends HostView {
   isUntrusted: boolean;
+  isOutdated: boolean;
   /** Its disk was damaged or replaced at some time in this run. */
   wasDamaged: boolean;
   readonly host: ObservedHost;
   readonly disk: MaskedDisk;
   readonly damage: DamageWatch;
+  readonly unexplained: UnexplainedDamage;
   readonly writes: HeldWrites;
   peek: HostView["peek"];
   image: HostView["image"];
@@ -54,10 +57,12 @@ export function watch(host: ObservedHost): Watched {
     clock,
     disk,
     damage,
+    unexplained: new UnexplainedDamage(name),
     image,
     writes: new HeldWrites(),
     repairs: new Set(),
     wasDamaged: false,
+    isOutdated: false,
     ...nothing,
   };
 }
@@ -108,9 +113,9 @@ export function blocksOf(
 
 /**
  * Notes which of the blocks about to be written are repairs. A repair writes the peer's durable
- * data to a damaged copy that is in sync, or standalone and not yet booted. If only the checksum
- * was damaged, both disks hold that data already. A repair cannot make the copies differ, so it
- * needs no bit in the write-intent log.
+ * data to a damaged copy that is in sync or standalone, and under a standalone VM only over a bad
+ * block. If only the checksum was damaged, both disks hold that data already. A repair cannot make
+ * the copies differ, so it needs no bit in the write-intent log.
  */
 export function noteRepairs(
   host: Watched,
@@ -118,14 +123,15 @@ export function noteRepairs(
   blocks: readonly Submitted[],
 ): void {
   const copy = host.image.page()?.copy;
-  const isRepairable = copy === "in-sync" || (copy === "ahead" && host.peek?.running !== true);
-  if (!isRepairable) return;
+  if (copy !== "in-sync" && copy !== "ahead") return;
+  const isUnderVm = copy === "ahead" && host.peek?.running === true;
   const peer = hosts.find((other) => other !== host);
   for (const { key, sum } of blocks) {
     // A garbled checksum entry may belong to a block that was never written.
     const holdsIt = ({ image }: Watched): boolean => (image.sum(key) ?? ZERO_BLOCK_SUM) === sum;
     const isDamaged = host.isUntrusted || (host.wasDamaged && holdsIt(host));
-    if (isDamaged && peer !== undefined && holdsIt(peer)) host.repairs.add(key);
+    if (!isDamaged || peer === undefined || !holdsIt(peer)) continue;
+    if (!isUnderVm || host.image.isBad(key)) host.repairs.add(key);
   }
 }
 

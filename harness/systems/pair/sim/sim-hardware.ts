@@ -39,7 +39,8 @@ export function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
       const host = hostOf(cluster, name, vm);
       if (host.isAlive() && length !== null) return host.rawDisk().erase(offset, length);
       const bytes = host.rawDisk().save();
-      bytes.write(offset, new Uint8Array(length ?? Math.max(0, bytes.size - offset)));
+      if (length === null) bytes.truncate(offset);
+      else bytes.write(offset, new Uint8Array(length));
       host.replaceDisk(bytes);
     },
     async rotDisk(name, offsets, vm) {

@@ -53,8 +53,7 @@ export function bootIfDue(host: HostState): void {
     return;
   if (isPersistingTransition(host) || !isPromiseOver(host) || !host.writer.isIdle || isHeld(host))
     return;
-  const { torn } = host.corrupt;
-  if ((torn.count > 0 && !torn.isCorrupt) || !isBootTurn(host)) return;
+  if (host.corrupt.torn.hasSealable || !isBootTurn(host)) return;
   const { session } = host;
   const peerBootNumber = session.kind === "open" ? session.peerBootNumber : 0;
   const vmBoot = {
@@ -146,6 +145,7 @@ export function volumesRead(host: HostState, event: EventOf<"volumes-read">): vo
   vm.bad = event.bad;
   const [first] = event.bad;
   if (first === undefined) return;
+  for (const { volume, lba } of event.bad) host.corrupt.add(volume, lba);
   const session = fetchSession(host);
   alert(
     host,
@@ -194,10 +194,7 @@ function giveUpBoot(host: HostState, lost: readonly ReadBlock[]): void {
     return;
   }
   // Record their real checksums, so that the next handshake finds the difference.
-  for (const { volume, lba, sum } of lost) {
-    host.corrupt.add(volume, lba);
-    host.checksums.set(volume, lba, sum);
-  }
+  for (const { volume, lba, sum } of lost) host.checksums.set(volume, lba, sum);
   backOff(host, "bad-block");
 }
 

@@ -125,7 +125,7 @@ function redundancyProblem(host: HostState): Problem | null {
   if (backOff.until === Number.POSITIVE_INFINITY)
     return failed("needs-operator", "the guest reached its crash limit here: restart this host");
   if (barred?.why === "bad-block" && host.page.right === "sole") {
-    const next = `unless ${peer} can supply them, restore a backup or run force-boot --damaged`;
+    const next = `unless ${peer} can supply them, restore a backup, run force-boot --damaged, or stop this host and run force-boot on ${host.config.peer} for its older copy`;
     return failed("needs-operator", `the only current copy has corrupt blocks: ${next}`);
   }
   if (barred !== null) {

@@ -100,6 +100,14 @@ function restoreMetadata(host: HostState, damaged: Scrubbed["damagedMetadata"]):
   commit(host, [], { kind: "clear" });
 }
 
+/** Records on the disk which blocks are corrupt, so that a restart does not forget it. */
+export function markCorruptIfDue(host: HostState): void {
+  const { marks } = host.corrupt;
+  if (!marks.isPending || !host.disk.isGood) return;
+  const ops = marks.take(host.disk.commits);
+  if (ops.length > 0) commit(host, ops, { kind: "clear" });
+}
+
 /** Closes the alerts about corrupt blocks, once all of them have been replaced with good data. */
 export function reportRepairs(host: HostState): void {
   const repaired = host.corrupt.takeRepaired();

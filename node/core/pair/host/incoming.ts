@@ -28,6 +28,7 @@ import { onPass, onTookOver } from "../lockstep/takeover.ts";
 import { onMirrored, onWrote } from "../mirror/mirror.ts";
 import { onPair, onPaired } from "../resync/pairing.ts";
 import { onCopied, onReady, onSums } from "../resync/source.ts";
+import { repairFromTarget } from "../resync/source-repair.ts";
 import { onCopy, onMerged, onSumsNext } from "../resync/target.ts";
 import { repairTorn } from "../resync/torn.ts";
 import { onPauseRequest, onWritesPaused } from "../resync/under-guest.ts";
@@ -110,6 +111,7 @@ const FRAME_HANDLERS: FrameHandlers = {
     repairTorn(host, volume, lba, block);
     onFetched(host, volume, lba, block);
     repairScrubbed(host, volume, block);
+    repairFromTarget(host, session, volume, block);
     onBlockFetched(host, session, body);
   },
   handover: (host, { vmBoot }, { session }) => onHandover(host, session, vmBoot),

@@ -25,7 +25,7 @@ import { peerIncompatibility } from "../lockstep/join.ts";
 import { choose } from "../lockstep/mismatch.ts";
 import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
-import { acceptTornBlocks } from "../resync/torn.ts";
+import { acceptBlocks } from "../resync/torn.ts";
 import { closeSession } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { mayAcceptInput } from "../session/heartbeats.ts";
@@ -298,7 +298,12 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   closeSession(host, "an operator forces this copy");
   host.eligibility.lift();
   const { pageNext } = host;
-  const isDamaged = pageNext.copy === "inconsistent" || host.eligibility.badBlocks.length > 0;
+  const { torn } = host.corrupt;
+  const accepted = command.damaged ? torn.list() : torn.sealable();
+  const isDamaged =
+    pageNext.copy === "inconsistent" ||
+    host.eligibility.badBlocks.length > 0 ||
+    accepted.length > torn.sealable().length;
   const next = nextGeneration(host, isDamaged ? "damaged" : "forced", drawId(host));
   const records = host.services.map(({ record }) => record?.gen);
   const gen = withHigherNumber({ ...next, n: next.n + FORCED_GENERATION_GAP }, [
@@ -307,7 +312,11 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   ]);
   const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
   const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
-  const ops = [...markIntentsDirty(host), ...acceptBadBlocks(host), ...acceptTornBlocks(host)];
+  const ops = [
+    ...markIntentsDirty(host),
+    ...acceptBadBlocks(host),
+    ...acceptBlocks(host, accepted),
+  ];
   const detail = `an operator boots a copy that was ${pageNext.right}, ${pageNext.copy}`;
   alert(host, isDamaged ? "forced-damaged" : "forced", detail);
   persistBothSlots(
@@ -333,6 +342,7 @@ function standaloneBaseOf({ right, base }: Page): Page["base"] {
 /** Accepts corrupt blocks as they are, for the guest and for the next resync. */
 function acceptBadBlocks(host: HostState): readonly DiskOp[] {
   const blocks = host.eligibility.takeBadBlocks();
+  if (blocks.length > 0) host.corrupt.acceptDamage();
   return blocks.flatMap(({ volume, lba, data, sum }): readonly DiskOp[] => {
     host.checksums.set(volume, lba, sum);
     return [{ op: "block", volume, lba, data, sum }, ...host.dirty.add(volume, [lba])];

@@ -40,6 +40,7 @@ import {
   openIfDue,
 } from "../handshake/hello.ts";
 import { giveUpSilentPaths } from "../handshake/path-events.ts";
+import { markCorruptIfDue } from "../health/scrub.ts";
 import { joinIfDue, reportLevelChangeIfDue, sendLevelIfDue } from "../lockstep/join.ts";
 import { executeIfDue } from "../lockstep/standby.ts";
 import { pairIfDue, resumeHeldPair } from "../resync/pairing.ts";
@@ -49,6 +50,7 @@ import {
   isResyncBackingOff,
   mergeIfDue,
 } from "../resync/source.ts";
+import { requestCorruptIfDue } from "../resync/source-repair.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { resolveTornIfDue } from "../resync/torn.ts";
 import { confirmPauseIfDue, offerDiskIfDue, paceWritesIfDue } from "../resync/under-guest.ts";
@@ -63,12 +65,14 @@ import { changeProtectionIfDue, persistLevelIfDue } from "./protect.ts";
 export function reconcile(host: HostState): void {
   detectFailures(host);
   if (host.isStarted) {
+    markCorruptIfDue(host);
     changeProtectionIfDue(host);
     connectOrClaim(host);
     resync(host);
     armIfDue(host);
     disarmIfDue(host);
     placeVm(host);
+    requestCorruptIfDue(host);
     protectVm(host);
     runVm(host);
     persistLevelIfDue(host);

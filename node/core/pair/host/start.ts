@@ -10,11 +10,10 @@
 
 import type { DiskContents } from "../../disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
-import { isBlank } from "../../disk/slots.ts";
 import { drawId, markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
-import { acceptTornBlocks } from "../resync/torn.ts";
+import { acceptBlocks, mayBeTorn } from "../resync/torn.ts";
 import { closeSession } from "../session/close.ts";
 import { resetSilence } from "../session/paths.ts";
 import { stopVm } from "../session/stop-vm.ts";
@@ -58,8 +57,10 @@ export function start(host: HostState, event: EventOf<"start">): void {
   // Accepting a torn block gives it a new checksum instead of a repair. An inconsistent copy is
   // never a source, and a host without a peer has nothing to compare with.
   const hasNoPeer = config.dr?.site === "recovery" || found.protection === UNPROTECTED;
-  const acceptsTorn = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isCorrupt);
-  const ops = acceptsTorn ? [...acceptTornBlocks(host)] : [];
+  const { torn, marks } = host.corrupt;
+  const sealed = hasNoPeer ? torn.sealable() : [];
+  const ops = [...acceptBlocks(host, found.copy === "inconsistent" ? torn.list() : sealed)];
+  ops.push(...marks.take(host.disk.commits));
   if (found.copy !== "inconsistent") alertBadBlocks(host, disk, found);
   if (found.right === "sole") ops.push(...markIntentsDirty(host));
   persistStart(host, found, page, ops);
@@ -103,10 +104,7 @@ function alertBadBlocks(host: HostState, { torn, corrupt }: DiskContents, { righ
 function loadCopy(host: HostState, disk: DiskContents): void {
   host.checksums.load(disk.sums);
   host.corrupt.load(disk.corrupt);
-  host.corrupt.loadTorn(disk.torn);
-  // A crash can tear a write, but neither erases a block nor follows a clean shutdown.
-  const isErased = disk.corrupt.some(({ sum, data }) => sum !== null && isBlank(data));
-  host.corrupt.torn.isCorrupt = isErased || disk.isClean === true;
+  host.corrupt.loadTorn(disk.torn, mayBeTorn(disk));
   host.corrupt.torn.waitUntil = host.now + host.config.timing.stepTimeout;
   host.intents.load(disk.intents, host.now);
   host.dirty.load(disk.dirty);

@@ -64,8 +64,6 @@ export function pairIfDue(host: HostState): void {
   if (host.page.right !== "sole" || !isPairDue(host, session)) return;
   // A host backing off from a VM failure still pairs, so that the peer can boot.
   if (host.eligibility.barred !== null && !host.eligibility.isBackingOff) return;
-  // A target with the same bytes, such as unwritten zeros, compares equal and would boot them.
-  if (host.corrupt.hasDamagedSums) return;
   const { gen: parent, history, vmBoot } = host.page;
   if (parent === null) return;
   const gen = nextGeneration(host, "joint", drawId(host));

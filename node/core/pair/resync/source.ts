@@ -112,7 +112,8 @@ export function isResyncBackingOff(host: HostState, { resync }: OpenSession): bo
 
 /**
  * Persists the merged map before the target clears its intents (rule P20). Waits out the back-off
- * first.
+ * first, and any corrupt block here: the merge costs the target its whole copy, which only a
+ * complete resync gives back (rule P49).
  */
 export function mergeIfDue(host: HostState): void {
   const { session } = host;
@@ -123,7 +124,7 @@ export function mergeIfDue(host: HostState): void {
   const { wait } = host.rejoin;
   const stableFor = isLanLost(host) ? Math.min(wait, host.config.timing.rejoin) : wait;
   if (host.now < session.openedAt + stableFor) return;
-  if (isUnprotected(host)) return;
+  if (isUnprotected(host) || host.corrupt.count > 0) return;
   resync.beginMerge();
   const ops: DiskOp[] = [
     ...(resync.isFull ? host.dirty.addAll(holesOf(host, resync.target)) : []),
@@ -156,6 +157,10 @@ function holesOf(
 export function onMergeDurable(host: HostState, session: OpenSession): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
+  if (host.corrupt.count > 0) {
+    resync.postponeMerge();
+    return;
+  }
   const ops = host.dirty.addWrites(host.writer.notBegun());
   if (ops.length > 0) {
     markCoverage(host, "writes-wait-at-merge");
@@ -273,15 +278,17 @@ export function sendCopies(
   read: { readonly volume: VolumeId; readonly blocks: readonly (ReadBlock & { isBad: boolean })[] },
 ): void {
   const { volume } = read;
-  const bad = read.blocks.filter(({ isBad }) => isBad);
+  const { resync } = session;
+  const bad = read.blocks.filter(
+    ({ isBad, lba }) =>
+      isBad && resync?.side === "source" && resync.setAside(blockKey(volume, lba)),
+  );
+  for (const { lba } of bad) host.corrupt.add(volume, lba);
   const [firstCorrupt] = bad;
   if (firstCorrupt !== undefined) {
     markCoverage(host, "bad-block-at-source");
     const detail = `${volume}/${firstCorrupt.lba} does not match its checksum: the target cannot become current`;
     alert(host, "bad-block", detail);
-    const { resync } = session;
-    if (resync?.side === "source")
-      for (const { lba } of bad) resync.setAside(blockKey(volume, lba));
   }
   const blocks = read.blocks
     .filter(({ isBad }) => !isBad)

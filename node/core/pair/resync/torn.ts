@@ -7,7 +7,8 @@
  * block would be booted and copied over the peer's good one.
  */
 
-import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
+import type { DiskContents, DiskOp, ReadBlock } from "../../disk/ops.ts";
+import { isBlank } from "../../disk/slots.ts";
 import type { VolumeId } from "../../identity.ts";
 import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
@@ -20,6 +21,16 @@ import { alert, isStandalone, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
+import { ROUND_MAX } from "../state/write-queue.ts";
+
+/**
+ * Whether a crash can explain the disk's bad blocks (rule P48). It tears at most one round of
+ * writes, erases no block outside the intent log, and does not follow a clean stop.
+ */
+export function mayBeTorn({ torn, corrupt, isClean = false }: DiskContents): boolean {
+  const isErased: boolean = corrupt.some(({ sum, data }) => sum !== null && isBlank(data));
+  return !isClean && !isErased && torn.length + corrupt.length <= ROUND_MAX;
+}
 
 export function resolveTornIfDue(host: HostState): void {
   endRepairIfDue(host);
@@ -41,17 +52,18 @@ function endRepairIfDue(host: HostState): void {
 function resolveStandaloneIfDue(host: HostState): void {
   const { session } = host;
   const { torn } = host.corrupt;
-  // In a corrupt copy the boot fetches the blocks, and stops if one is missing.
-  if (torn.count === 0 || torn.isCorrupt || !isStandalone(host) || !host.disk.isGood) return;
+  // The boot fetches the blocks that are not sealable, and stops if one is missing.
+  if (!torn.hasSealable || !isStandalone(host) || !host.disk.isGood) return;
   if (session.kind !== "open") {
     if (session.kind !== "none" || mustSendHello(host) || host.now < torn.waitUntil) return;
   } else if (session.resync?.side === "source") {
     if (torn.fetch?.session !== session.id) fetchTorn(host, session);
     if (torn.fetch?.pending.size !== 0) return;
   }
-  const detail = `${counted(torn.count, "block")} had no intact copy and had to be accepted as torn by a crash: if the cause was corruption, acknowledged writes may be lost`;
+  const blocks = torn.sealable();
+  const detail = `${counted(blocks.length, "block")} had no intact copy and had to be accepted as torn by a crash: if the cause was corruption, acknowledged writes may be lost`;
   alert(host, "torn-block", detail);
-  commit(host, acceptTornBlocks(host), { kind: "clear" });
+  commit(host, acceptBlocks(host, blocks), { kind: "clear" });
 }
 
 export function fetchTorn(host: HostState, session: OpenSession): void {
@@ -80,15 +92,15 @@ export function repairTorn(
   note(host, { what: "repaired", volume, lba });
 }
 
-/** Returns the disk ops that accept every remaining block as it is. */
-export function acceptTornBlocks(host: HostState): readonly DiskOp[] {
-  const blocks = host.corrupt.torn.list();
-  if (blocks.length > 0) markCoverage(host, "torn-blocks-sealed");
+/** Returns the disk ops that accept these blocks as they are. */
+export function acceptBlocks(host: HostState, blocks: readonly ReadBlock[]): readonly DiskOp[] {
+  if (blocks.length === 0) return [];
+  markCoverage(host, "torn-blocks-sealed");
   host.corrupt.acceptDamage();
   return rewrite(host, blocks);
 }
 
-function rewrite(host: HostState, blocks: readonly ReadBlock[]): readonly DiskOp[] {
+export function rewrite(host: HostState, blocks: readonly ReadBlock[]): readonly DiskOp[] {
   const { session } = host;
   // The intent bits must outlast these writes.
   host.intents.keep(

@@ -21,7 +21,7 @@ export function commit(
   const token = host.disk.nextToken();
   if (!host.disk.isGood) return token;
   host.disk.submitted(token, continuation, host.now);
-  host.corrupt.overwrite(ops);
+  host.corrupt.overwrite(ops, token);
   // Bits that wait to be cleared go first: what `ops` sets stays set.
   emit(host, { kind: "commit", token, ops: [...host.dirty.takeClearings(), ...ops] });
   return token;

@@ -9,11 +9,13 @@ import type { VolumeId } from "../../identity.ts";
 import { extentOf, type Instant, type Lba } from "../../units.ts";
 import type { ExtentList } from "../contract/frames.ts";
 import type { Checksums } from "./checksums.ts";
+import { CorruptMarks } from "./corrupt-marks.ts";
 import { type BlockKey, blockKey, entryOf, lbaOfKey, volumeOfKey } from "./keys.ts";
 
 export class CorruptBlocks {
-  /** The subset that a power failure could explain. */
+  /** The subset that was found at start in extents with their intent bit set. */
   readonly torn = new TornBlocks();
+  readonly marks = new CorruptMarks();
   readonly #checksums: Readonly<Checksums>;
   /** The checksum that each block should have. */
   readonly #expected = new Map<BlockKey, number>();
@@ -54,18 +56,11 @@ export class CorruptBlocks {
     return this.#expected.get(blockKey(volume, lba)) ?? this.#checksums.of(volume, lba);
   }
 
-  /** A block that was found damaged at start has the checksum of its damaged bytes in memory. */
-  get hasDamagedSums(): boolean {
-    for (const [key, sum] of this.#expected)
-      if (sum !== this.#checksums.of(volumeOfKey(key), lbaOfKey(key))) return true;
-    return false;
-  }
-
   /** Extents in which data, not just a table entry, is corrupt and cannot be torn. */
   extents(): readonly ExtentList[] {
     const found = new Map<VolumeId, Set<number>>();
     for (const key of this.#expected.keys()) {
-      if (this.#unproven.has(key) || this.torn.has(volumeOfKey(key), lbaOfKey(key))) continue;
+      if (this.#unproven.has(key) || this.torn.isSealable(key)) continue;
       entryOf(found, volumeOfKey(key), () => new Set()).add(extentOf(lbaOfKey(key)));
     }
     return [...found].map(([volume, extents]) => ({
@@ -79,20 +74,27 @@ export class CorruptBlocks {
       const key = blockKey(volume, lba);
       const sumNow = this.#checksums.of(volume, lba);
       this.#expected.set(key, sum ?? sumNow);
+      this.marks.found(key);
       if (sum === null) this.#unproven.set(key, { volume, lba, sum: sumNow, data });
     }
   }
 
-  loadTorn(found: readonly CorruptBlock[]): void {
-    for (const { volume, lba, sum, data } of found) {
+  /** @param mayBeTorn a crash can explain the state of the disk as a whole */
+  loadTorn(found: readonly CorruptBlock[], mayBeTorn: boolean): void {
+    for (const { volume, lba, sum, data, isMarked = false } of found) {
       const sumNow = this.#checksums.of(volume, lba);
       this.#expected.set(blockKey(volume, lba), sum ?? sumNow);
-      this.torn.add({ volume, lba, sum: sumNow, data });
+      // A sector is written whole, so no crash damages a table entry.
+      const isSealable: boolean = mayBeTorn && !isMarked && sum !== null;
+      this.torn.add({ volume, lba, sum: sumNow, data }, isSealable);
+      if (!isSealable) this.marks.found(blockKey(volume, lba));
     }
   }
 
   add(volume: VolumeId, lba: Lba): void {
-    this.#expected.set(blockKey(volume, lba), this.expectedSum(volume, lba));
+    if (this.has(volume, lba)) return;
+    this.#expected.set(blockKey(volume, lba), this.#checksums.of(volume, lba));
+    this.marks.found(blockKey(volume, lba));
   }
 
   /** Call this before damaged blocks are rewritten as they are, which is no repair. */
@@ -109,36 +111,37 @@ export class CorruptBlocks {
     return repaired;
   }
 
-  /** A write repairs its block. */
-  overwrite(ops: readonly DiskOp[]): void {
+  /** A write repairs its block. `token` is that of its commit. */
+  overwrite(ops: readonly DiskOp[], token: number): void {
     if (this.#expected.size === 0) return;
     for (const op of ops) {
       if (op.op !== "block") continue;
-      if (this.#expected.delete(blockKey(op.volume, op.lba))) this.#overwritten += 1;
-      this.#unproven.delete(blockKey(op.volume, op.lba));
-      this.torn.overwrite(op);
+      const key: BlockKey = blockKey(op.volume, op.lba);
+      if (!this.#expected.delete(key)) continue;
+      this.#overwritten += 1;
+      if (!this.torn.isSealable(key)) this.marks.replaced(key, token);
+      this.#unproven.delete(key);
+      this.torn.overwrite(key);
     }
   }
 }
 
 /**
  * Blocks that failed their checksum at start in an extent with its intent bit set. Each is a torn
- * write or corruption, and only the peer's copy can show which. See resync/torn.ts.
+ * write or corruption. It is sealable if a crash can explain it, and then only the peer's copy can
+ * show which. See resync/torn.ts.
  */
 class TornBlocks {
   /** The handshake found no better copy, so this host may go standalone. */
   isBestCopy = false;
   /** An in-sync peer was asked for every block. */
   wasFetched = false;
-  /**
-   * The last stop was clean or other blocks were erased, so these are never accepted as they are.
-   */
-  isCorrupt = false;
   /** A standalone host waits for its peer until then. */
   waitUntil: Instant = Number.NEGATIVE_INFINITY;
   /** The blocks requested from the peer in one session that still await a reply. */
   fetch: { readonly session: string; readonly pending: Set<BlockKey> } | null = null;
   readonly #blocks = new Map<BlockKey, ReadBlock>();
+  readonly #sealable = new Map<BlockKey, ReadBlock>();
 
   get count(): number {
     return this.#blocks.size;
@@ -152,11 +155,25 @@ class TornBlocks {
     return this.#blocks.has(blockKey(volume, lba));
   }
 
-  add(block: ReadBlock): void {
-    this.#blocks.set(blockKey(block.volume, block.lba), block);
+  get hasSealable(): boolean {
+    return this.#sealable.size > 0;
   }
 
-  overwrite({ volume, lba }: DiskOp & { op: "block" }): void {
-    this.#blocks.delete(blockKey(volume, lba));
+  sealable(): readonly ReadBlock[] {
+    return [...this.#sealable.values()];
+  }
+
+  isSealable(key: BlockKey): boolean {
+    return this.#sealable.has(key);
+  }
+
+  add(block: ReadBlock, isSealable: boolean): void {
+    this.#blocks.set(blockKey(block.volume, block.lba), block);
+    if (isSealable) this.#sealable.set(blockKey(block.volume, block.lba), block);
+  }
+
+  overwrite(key: BlockKey): void {
+    this.#blocks.delete(key);
+    this.#sealable.delete(key);
   }
 }

@@ -22,7 +22,6 @@ export class Rejoin {
   /** After a split brain, the earliest time to save the blocks that this host discards. */
   saveAt: Instant = 0;
   readonly #firstWait: Milliseconds;
-  readonly #restartWait: Milliseconds;
   readonly #longestWait: Milliseconds;
   #backOff: Milliseconds;
   #isWaived = false;
@@ -34,16 +33,15 @@ export class Rejoin {
   #lostAt: Instant = 0;
   #peerStartId: RandomId | null = null;
 
-  constructor(timing: Pick<Timing, "rejoin" | "rejoinRestarted">, longestWait: Milliseconds) {
+  constructor(timing: Pick<Timing, "rejoin">, longestWait: Milliseconds) {
     this.#firstWait = Math.min(timing.rejoin, longestWait);
-    this.#restartWait = Math.min(timing.rejoinRestarted ?? 0, longestWait);
     this.#longestWait = longestWait;
     this.#backOff = this.#firstWait;
   }
 
   /** How long a session must have been open before copying begins. */
   get wait(): Milliseconds {
-    return this.#isWaived ? this.#restartWait : this.#backOff;
+    return this.#isWaived ? 0 : this.#backOff;
   }
 
   /** The session that has just opened is with a restarted peer, which needs a resync. */

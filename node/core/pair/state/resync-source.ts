@@ -52,6 +52,8 @@ export class ResyncSource {
   phase: "unready" | "merging" | "copying" = "unready";
   /** The target's intent log, once it is ready. */
   intents: readonly ExtentList[] | null = null;
+  /** Corrupt blocks of this host that it has requested from the target. */
+  readonly requested = new Set<BlockKey>();
   /** Extents whose checksums the target has not sent yet. */
   readonly #uncompared = new Set<BlockKey>();
   /** The number of extents in each `sums` frame that was compared and not yet acknowledged. */
@@ -125,6 +127,11 @@ export class ResyncSource {
     this.phase = "merging";
   }
 
+  /** A corrupt block was found before the target learned of the merge. */
+  postponeMerge(): void {
+    this.phase = "unready";
+  }
+
   beginCopy(dirty: readonly ExtentList[]): void {
     for (const { volume, extents } of dirty) {
       for (const extent of extents) this.#uncompared.add(blockKey(volume, extent));
@@ -191,12 +198,13 @@ export class ResyncSource {
     if (this.#corrupt.delete(key)) this.#queue.push(key);
   }
 
-  /** Parks a corrupt block, unless the guest overwrote it during the read. */
-  setAside(key: BlockKey): void {
+  /** Parks a corrupt block. Returns false instead if the guest overwrote it during the read. */
+  setAside(key: BlockKey): boolean {
     const isWritten = this.#copying.get(key)?.isTouched === true;
     this.#copying.delete(key);
     if (isWritten) this.#queue.push(key);
     else this.#corrupt.add(key);
+    return !isWritten;
   }
 
   /** The target has stored the block. Returns null if it was not in flight. */

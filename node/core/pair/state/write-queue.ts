@@ -15,7 +15,7 @@ import type { Instant, Milliseconds } from "../../units.ts";
 import { type BlockKey, blockKey } from "./keys.ts";
 
 /** Most writes in a round: 1 MiB, so that a round takes a few milliseconds. */
-const ROUND_MAX = 256;
+export const ROUND_MAX = 256;
 
 /** A round first persists its write-intent bits, and only then its data (rule P1). */
 export interface Round {

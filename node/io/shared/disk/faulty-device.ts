@@ -66,6 +66,11 @@ export class FaultyDevice implements FileDevice {
     if (this.#failure === null) this.#device.write(this.#placeOf(offset, bytes), bytes, isGiven);
   }
 
+  extend(size: number): void {
+    this.#failure = this.#errorOf("write") ?? this.#failure;
+    if (this.#failure === null) this.#device.extend(size);
+  }
+
   flush(done: Done): void {
     this.#waiting.push(done);
     this.#schedule();

@@ -10,6 +10,7 @@ import {
   fdatasync,
   fstatSync,
   fsyncSync,
+  ftruncateSync,
   openSync,
   readSync,
   writeSync,
@@ -105,6 +106,13 @@ class CachedFile implements FileDevice {
       else if (isGiven && isBlock) this.#cache.borrow(offset, bytes);
       else this.#cache.put(offset, bytes, this.#readSector);
     });
+  }
+
+  extend(size: number): void {
+    if (size <= this.size) return;
+    this.size = size;
+    this.#isUnflushed = true;
+    this.#unlessFailed(() => ftruncateSync(this.#file, size));
   }
 
   flush(done: Done): void {

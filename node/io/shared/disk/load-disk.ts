@@ -80,6 +80,8 @@ function* rewriteLastFlush(
   let end = 0;
   let unflushed = 0;
   const rewrite = ({ offset, bytes }: ChangedSector): void => {
+    // Filling a truncated file would make its lost blocks look like torn writes.
+    if (offset + bytes.length > device.size) return;
     device.write(offset, bytes);
     unflushed += 1;
   };

@@ -18,6 +18,7 @@ import {
   assertDuplex,
   commandResultsOf,
   crash,
+  crashLoop,
   cutLinks,
   FORCE,
   NO_SERVICE,
@@ -94,8 +95,10 @@ await t.test("a host that stepped down for its force-booted peer stays down", (t
   runTo(world, 4_000);
   startHost(world, "a");
   const pages = pagesOf(world, "a");
+  // The resync gets no further than the step down.
+  world.onSend = (frame) => (frame.body.kind === "ready" ? null : frame);
   openLinks(world);
-  runTo(world, 4_500);
+  runTo(world, 4_010);
   t.match(statusOf(world, "a"), { right: "ceded", derived: "resync-target" });
   crash(world, "a");
   corruptNewest(world, "a", pages);
@@ -213,6 +216,7 @@ await t.test(
     // The risk: `a` is taken for a restored snapshot, and the older copy of `b` replaces its own.
     const world = pairWithWrites();
     const slots = trackSlots(world.hosts.a.disk, "page");
+    crashLoop(world, "b", 2_000);
     at(world, 5_000, () => crash(world, "b"));
     inputEvery(world, 5_500, 8_000, 50);
     at(world, 8_000, () => startHost(world, "b"));

@@ -102,7 +102,8 @@ for (const newer of ["neither", "the corrupt one"] as const) {
     });
     at(world, 11_005, () => openLinks(world));
     runTo(world, 20_000);
-    assertDuplex(t, world, "b");
+    // The resync from `b` ends before either host may boot, so the preferred one does.
+    assertDuplex(t, world, "a");
     t.ok(required.has(3), "the block was complete");
     for (const host of HOSTS) t.same(missingOn(world, host, required), [], `and is on ${host}`);
     t.end();

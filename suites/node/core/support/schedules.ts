@@ -32,6 +32,7 @@ import {
   LINKS,
   otherOf,
   type Policies,
+  runTo,
   type World,
 } from "./world-state.ts";
 
@@ -73,11 +74,25 @@ export function pairInLockstep(): World {
 }
 
 /**
- * The guest is idle until every write-intent bit is cleared. `b` dies at 10,000 and returns at
- * 11,000, and the resync begins at 12,000.
+ * A standby crashes twice within a second, and is in sync again 2 s after `from`. Its next
+ * resync then waits for `rejoin`, so that a schedule can act between the session and the copy.
+ */
+export function crashLoop(world: World, host: Host, from: number): void {
+  for (const time of [from, from + 600]) {
+    at(world, time, () => crash(world, host));
+    at(world, time + 300, () => startHost(world, host));
+    at(world, time + 305, () => openLinks(world));
+  }
+}
+
+/**
+ * Has run to 5,000, with `b` in a crash loop. The guest is idle until every write-intent bit is
+ * cleared. `b` dies at 10,000 and returns at 11,000, and the resync begins at 12,000.
  */
 export function resyncingPair(): World {
   const world = pairWithWrites();
+  crashLoop(world, "b", 2_000);
+  runTo(world, 5_000);
   at(world, 10_000, () => crash(world, "b"));
   at(world, 11_000, () => startHost(world, "b"));
   at(world, 11_005, () => openLinks(world));

@@ -30,6 +30,9 @@ export function apply(disk: Disk, op: DiskOp): void {
       disk[op.op].set(op.volume, bits);
       return;
     }
+    case "corrupt":
+      // The world has no torn writes to tell corrupt blocks from.
+      return;
     case "dirty-extents": {
       const blocks = Array.from({ length: BLOCKS }, (_, lba) => lba);
       const set = blocks.filter((lba) => op.extents.includes(extentOf(lba)));

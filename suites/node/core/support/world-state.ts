@@ -151,15 +151,10 @@ export const otherOf = (host: Host): Host => (host === "a" ? "b" : "a");
 
 const POLICIES: Policies = { release: "received", mismatch: "keep-active" };
 
-/**
- * A restarted host waits for its resync as if it had crashed before, so that a schedule can act
- * between its session and the copy.
- */
 export function createWorld(
-  given: Timing = timingFor({ peer: 0, quorum: 0 }),
+  timing: Timing = timingFor({ peer: 0, quorum: 0 }),
   policies: Policies = POLICIES,
 ): World {
-  const timing = { ...given, rejoinRestarted: given.rejoin };
   const ends = (): Ends => ({ a: null, b: null, busyUntil: { a: 0, b: 0 } });
   return {
     timing,

@@ -86,7 +86,7 @@ await t.test(
     t.match(await stallsOf([damage("a", "data", "garble", 10)], {}), [
       {
         source: "host a",
-        detail: /no progress, with 1 block left; this disk has 1 corrupt block$/,
+        detail: /does not begin, so its older copy stays whole: this disk has 1 corrupt block$/,
       },
     ]);
     t.same(await stallsOf([], { resyncKBps: 1 }), []);

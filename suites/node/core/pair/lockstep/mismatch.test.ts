@@ -231,8 +231,14 @@ await t.test("keeping a halted host that restarted with a damaged copy needs --d
     const keep = told === "a" ? "a" : "b";
     sendCommand(world, told, { op: "resolve", keep, damaged: keep === "b" });
     runTo(world, 10_000);
-    assertServes(t, world, keep);
-    assertDuplex(t, world, keep);
+    const sources = world.notes.flatMap(({ time, host, note }) =>
+      time >= 6_000 && note.what === "resync" && note.state === "started" ? host : [],
+    );
+    t.same(sources, [keep], "the kept copy replaces the other");
+    // A restarted host is resynced at once, so the preferred host may be the one that boots it.
+    const active = statusOf(world, "a").running ? "a" : "b";
+    assertServes(t, world, active);
+    assertDuplex(t, world, active);
   }
   t.end();
 });

@@ -342,9 +342,9 @@ await t.test("a level that is set during a resync applies once the pair is in sy
   runTo(world, 2_000);
   restart(world, "b");
   openLinks(world);
-  runTo(world, 2_300);
+  runTo(world, 2_002);
   t.match(world.hosts.b.core.peek().derived, "resync-target");
-  at(world, 2_300, () => sendCommand(world, "a", { op: "level", level: 2 }));
+  at(world, 2_002, () => sendCommand(world, "a", { op: "level", level: 2 }));
   runTo(world, 6_000);
   const states = [world.hosts.a, world.hosts.b].map(({ core }) => core.peek().derived);
   t.same(states, ["duplex", "duplex"]);

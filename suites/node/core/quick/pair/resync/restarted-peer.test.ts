@@ -3,21 +3,16 @@
  * tests script two hosts on a virtual clock in milliseconds (support/world.ts). `a` runs the VM.
  */
 import t from "tap";
-import { timingFor } from "../../../../../../node/core/timing.ts";
 import { BLOCK_SIZE } from "../../../../../../node/core/units.ts";
 import { assertDuplex, crash, pairWithWrites, sendCommand } from "../../../support/schedules.ts";
 import { closeLink, inputEvery, openLinks, startHost, statusOf } from "../../../support/world.ts";
-import { at, createWorld, HOSTS, LINKS, runTo, type World } from "../../../support/world-state.ts";
+import { at, HOSTS, LINKS, runTo, type World } from "../../../support/world-state.ts";
 
 /** When each resync started, rounded down to a tenth of a second. */
 function resyncsIn(world: World): readonly number[] {
   return world.notes.flatMap(({ time, note }) =>
     note.what === "resync" && note.state === "started" ? 100 * Math.floor(time / 100) : [],
   );
-}
-
-function defaultPair(): World {
-  return pairWithWrites({ ...createWorld(), timing: timingFor({ peer: 0, quorum: 0 }) });
 }
 
 function crashAndReturn(world: World, crashAt: number, startAt: number): void {
@@ -34,7 +29,7 @@ function cutAndMend(world: World, cutAt: number, mendAt: number): void {
 }
 
 await t.test("a host that stays up between its crashes is resynced at once each time", (t) => {
-  const world = defaultPair();
+  const world = pairWithWrites();
   inputEvery(world, 2_100, 2_400, 50);
   crashAndReturn(world, 2_000, 2_500);
   crashAndReturn(world, 3_700, 4_200);
@@ -45,7 +40,7 @@ await t.test("a host that stays up between its crashes is resynced at once each 
 });
 
 await t.test("a host in a crash loop is resynced once, and again when it stays up", (t) => {
-  const world = defaultPair();
+  const world = pairWithWrites();
   for (let crashAt = 2_000; crashAt <= 8_000; crashAt += 1_000)
     crashAndReturn(world, crashAt, crashAt + 500);
   runTo(world, 10_000);
@@ -55,7 +50,7 @@ await t.test("a host in a crash loop is resynced once, and again when it stays u
 });
 
 await t.test("a link that returns still waits, and longer with each flap", (t) => {
-  const world = defaultPair();
+  const world = pairWithWrites();
   cutAndMend(world, 2_000, 2_500);
   cutAndMend(world, 3_000, 3_500);
   cutAndMend(world, 4_000, 4_500);
@@ -66,7 +61,7 @@ await t.test("a link that returns still waits, and longer with each flap", (t) =
 });
 
 await t.test("a restart behind a flapping link does not end the wait", (t) => {
-  const world = defaultPair();
+  const world = pairWithWrites();
   cutAndMend(world, 2_000, 2_500);
   crashAndReturn(world, 3_000, 3_500);
   runTo(world, 5_000);
@@ -75,7 +70,7 @@ await t.test("a restart behind a flapping link does not end the wait", (t) => {
 });
 
 await t.test("a link that flaps after a restart waits", (t) => {
-  const world = defaultPair();
+  const world = pairWithWrites();
   crashAndReturn(world, 2_000, 2_500);
   cutAndMend(world, 3_000, 3_500);
   runTo(world, 5_000);
@@ -83,10 +78,10 @@ await t.test("a link that flaps after a restart waits", (t) => {
   t.end();
 });
 
-await t.test("a resync does not end before the boot has found a corrupt block", (t) => {
+await t.test("a resync does not begin while its source has a corrupt block", (t) => {
   // Only `a` has written block 131, which is then erased. So it equals the unwritten one of `b`.
   // The risk: the copies count as in sync, and `b` boots without the acknowledged write.
-  const world = defaultPair();
+  const world = pairWithWrites();
   at(world, 2_000, () => crash(world, "b"));
   world.lbaOf = () => (world.now < 2_000 ? 3 : 131);
   inputEvery(world, 3_000, 3_100, 50);
@@ -100,7 +95,7 @@ await t.test("a resync does not end before the boot has found a corrupt block", 
   at(world, 20_005, () => openLinks(world));
   runTo(world, 30_000);
   for (const host of HOSTS) t.match(statusOf(world, host), { running: false }, `${host} waits`);
-  t.equal(world.hosts.b.disk.page?.copy, "inconsistent");
+  t.equal(world.hosts.b.disk.page?.copy, "behind", "the older copy is still whole");
   sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
   runTo(world, 40_000);
   t.match(statusOf(world, "a"), { running: true }, "an operator may accept the loss");

@@ -13,12 +13,14 @@ import t from "tap";
 import { sumOfBlock } from "../../../../../../node/core/block-sum.ts";
 import type { DiskContents } from "../../../../../../node/core/disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED } from "../../../../../../node/core/disk/page.ts";
+import { markCorruptIfDue } from "../../../../../../node/core/pair/health/scrub.ts";
 import { start } from "../../../../../../node/core/pair/host/start.ts";
 import {
   fetchTorn,
   repairTorn,
   resolveTornIfDue,
 } from "../../../../../../node/core/pair/resync/torn.ts";
+import { commit } from "../../../../../../node/core/pair/state/commits.ts";
 import type { HostState } from "../../../../../../node/core/pair/state/host-state.ts";
 import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../../../../../../node/core/units.ts";
 import { newHost, notesOf, openSession } from "../../../support/host-state.ts";
@@ -67,6 +69,11 @@ const written = ({ out }: HostState): readonly number[] =>
     .flatMap((effect) => (effect.kind === "commit" ? effect.ops : []))
     .flatMap((op) => (op.op === "block" ? op.sum : []));
 
+const marksOf = ({ out }: HostState): readonly object[] =>
+  out
+    .flatMap((effect) => (effect.kind === "commit" ? effect.ops : []))
+    .flatMap((op) => (op.op === "corrupt" ? { set: op.set, clear: op.clear } : []));
+
 function writtenAfterWait(host: HostState): readonly number[] {
   host.now += host.config.timing.stepTimeout;
   resolveTornIfDue(host);
@@ -91,7 +98,7 @@ await t.test("an unrequested or outdated reply writes nothing", async (t) => {
   repairTorn(host, 0, LBA, ACKNOWLEDGED);
   t.same(written(host), [], "not requested");
   fetchTorn(host, openSession(host, SOURCE));
-  host.corrupt.overwrite([{ op: "block", volume: 0, ...STALE }]);
+  host.corrupt.overwrite([{ op: "block", volume: 0, ...STALE }], 0);
   host.checksums.set(0, LBA, STALE.sum);
   repairTorn(host, 0, LBA, STALE);
   t.same(written(host), [], "overwritten since the request");
@@ -131,6 +138,31 @@ await t.test("a disk that was truncated or stopped cleanly is never sealed", asy
   t.same(writtenAfterWait(started({ isClean: true })), [], "a clean stop tears nothing");
   t.same(writtenAfterWait(started(corrupt(9))), [TORN.sum], "bit rot elsewhere is no truncation");
   t.same(writtenAfterWait(started(corrupt(0, null))), [TORN.sum], "nor is a corrupt checksum");
+});
+
+await t.test("a block that no crash explains is not sealed, and is marked", async (t) => {
+  const bad = { volume: 0, lba: LBA, sum: ACKNOWLEDGED.sum, data: TORN.data };
+  const many = (length: number) => ({
+    torn: Array.from({ length }, (_, lba) => ({ ...bad, lba })),
+  });
+  t.same(writtenAfterWait(started({ torn: [{ ...bad, isMarked: true }] })), [], "known before");
+  t.same(writtenAfterWait(started({ torn: [{ ...bad, sum: null }] })), [], "a garbled entry");
+  t.same(writtenAfterWait(started(many(257))), [], "more than a round");
+  t.equal(writtenAfterWait(started(many(256))).length, 256, "a whole round may be torn");
+  const beside = started({ torn: [bad, { ...bad, lba: 9, isMarked: true }] });
+  t.equal(writtenAfterWait(beside).length, 1, "a torn write beside a corrupt block");
+  t.same(marksOf(started({ isClean: true })), [{ set: [LBA], clear: [] }]);
+  t.same(marksOf(started()), [], "a block that may be torn is not marked");
+});
+
+await t.test("a mark is cleared only when its block's repair is durable", async (t) => {
+  const host = started({ isClean: true });
+  const token: number = commit(host, [{ op: "block", volume: 0, ...STALE }], { kind: "clear" });
+  markCorruptIfDue(host);
+  t.equal(marksOf(host).length, 1);
+  host.disk.completed(token, host.now);
+  markCorruptIfDue(host);
+  t.same(marksOf(host).slice(1), [{ set: [], clear: [LBA] }]);
 });
 
 await t.test("only a copy that no peer could repair is sealed at start", async (t) => {
