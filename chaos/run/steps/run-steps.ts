@@ -71,7 +71,7 @@ class Timeline {
   /** Null unless the plan is a series of failovers. */
   readonly #series: SeriesRun | null;
   readonly #aimer: Aimer | null;
-  /** Guards the last good copy in a random plan. No guarantee would hold after its loss. */
+  /** Guards the last good copy in a random plan, except from a step outside the budget. */
   readonly #mirror: MirrorStates | undefined;
   /** Disk snapshots by the number of the step they precede; 0 is the baseline. */
   readonly #images = new Map<number, readonly SavedDisk[]>();
@@ -121,7 +121,8 @@ class Timeline {
       if (index === 0 && !this.#rig.isRedundant()) return this.#series?.workload.crowd?.(false);
       if (this.#isMovedAlready(step, number)) continue;
       await this.#saveImages(number);
-      if (this.#mirror !== undefined && damagesData(nameOfStep(step)))
+      const isOutside = isFaultStep(step) && step.budget === "outside";
+      if (this.#mirror !== undefined && damagesData(nameOfStep(step)) && !isOutside)
         await this.#destroyCopy(step, number, this.#mirror);
       else
         await this.#take(step, number, step.atMs === null ? undefined : start + step.atMs * 1_000);

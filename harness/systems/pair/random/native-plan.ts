@@ -25,7 +25,7 @@ const VOLUME_BLOCKS = 768;
 const VALUE_BYTES = 24;
 
 /** @param everything the plan of the same seed in that profile */
-export function planNative(request: RandomRequest, everything: DrawnPlan): object {
+export function planNative(request: RandomRequest, everything: DrawnPlan): DrawnPlan {
   const { seed, level } = request;
   const guest = level === 3 ? checkpointed : uncached;
   const draws = planDraws(seed, "native");
@@ -36,7 +36,7 @@ export function planNative(request: RandomRequest, everything: DrawnPlan): objec
 }
 
 /** Gives a plan a simulated guest, with a volume and a load that suit it. */
-export function withStandIn(plan: DrawnPlan, guest: string, { loadFor }: RandomRequest): object {
+export function withStandIn(plan: DrawnPlan, guest: string, { loadFor }: RandomRequest): DrawnPlan {
   const { sites = ["a"], keys = "shared" } = plan.workload.spec;
   const load = loadFor("short", { sites, keys });
   return {

@@ -13,6 +13,7 @@ import { planDr } from "./dr-plan.ts";
 import type { DrawnStep } from "./episode.ts";
 import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";
 import { greySteps } from "./grey-steps.ts";
+import { withLastCopyDamage } from "./last-copy.ts";
 import { type Flips, inLockstep } from "./lockstep-steps.ts";
 import { planNativeDr } from "./native-dr-plan.ts";
 import { type DrawnPlan, planNative } from "./native-plan.ts";
@@ -64,8 +65,13 @@ export function randomPlan(request: RandomRequest): object {
   if (request.profile === "dr") return planDr(request);
   if (request.profile === "native-dr") return planNativeDr(request);
   if (request.profile === "writes") return planWrites(request);
-  if (request.profile !== "native") return planFamilies(request);
-  return planNative(request, planFamilies({ ...request, profile: "everything" }, false));
+  const { profile, seed } = request;
+  if (profile === "native") {
+    const everything = planFamilies({ ...request, profile: "everything" }, false);
+    return withLastCopyDamage(planNative(request, everything), seed);
+  }
+  const damagesDisks = PROFILE_TABLE[profile].families.damage !== undefined;
+  return damagesDisks ? withLastCopyDamage(planFamilies(request), seed) : planFamilies(request);
 }
 
 /**

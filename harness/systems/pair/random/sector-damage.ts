@@ -18,7 +18,7 @@ const PEER_REPLACED = 600;
 
 /** With this rate, a pass over the 5,000 blocks that a plan may write ends within `SCRUB_MS`. */
 export const FAST_SCRUB = { policy: { scrubKBps: 8_000 } } as const;
-const SCRUB_MS = 4_000;
+export const SCRUB_MS = 4_000;
 
 function damagesSectors({ fault }: DrawnStep): boolean {
   return fault === "rot-disk" || fault === "damage-disk";

@@ -8,7 +8,7 @@
 import t from "tap";
 import { damagesData } from "../../../../chaos/faults/registry.ts";
 import { parsePlan } from "../../../../chaos/plan/plan.ts";
-import { isFaultStep, nameOfStep } from "../../../../chaos/plan/steps.ts";
+import { isFaultStep, nameOfStep, type PlanStep } from "../../../../chaos/plan/steps.ts";
 import { planSwarm, profileNamed } from "../../../../chaos/random/draw-plan.ts";
 import { PROFILES, type ProfileName } from "../../../../harness/rig/profiles.ts";
 import { fullSizeTest } from "../../../support/size.ts";
@@ -20,6 +20,19 @@ const plan = (profile: ProfileName, seed: number) => planSwarm(profile, { seed, 
 
 const kindOf = (step: ReturnType<typeof plan>["steps"][number]): string =>
   isFaultStep(step) ? step.fault : step.operator;
+
+const isOutside = (step: PlanStep): boolean => isFaultStep(step) && step.budget === "outside";
+
+await t.test("some plans damage the last good copy, and require only safety", async (t) => {
+  const plans = SEEDS.map((seed) => plan("everything", seed));
+  const lastCopy = plans.filter(({ steps }) => steps.some(isOutside));
+  t.same(new Set(lastCopy.map(({ converge }) => converge)), new Set(["safety-only"]));
+  for (const fault of ["damage-disk", "rot-disk"]) {
+    const drawn = lastCopy.find(({ steps }) => steps.some((step) => kindOf(step) === fault));
+    t.ok(drawn, fault);
+    if (drawn !== undefined) await passes(t, drawn, `seed ${drawn.seed}`);
+  }
+});
 
 await t.test("a random plan is plain data, the same every time", (t) => {
   for (const profile of PROFILES) {
@@ -98,7 +111,7 @@ await t.test("plans vary the load, the timeout and the link quality", (t) => {
   t.end();
 });
 
-await t.test("a pair without a quorum service gets no data-damaging fault", (t) => {
+await t.test("a pair without a quorum service need not survive a data-damaging fault", (t) => {
   // Such a pair is never redundant enough to lose a copy. A step that damages data would wait for
   // that in vain, while the load overwrites the keys that the run must read back.
   const plans = SEEDS.map((seed) => plan("disk", seed));
@@ -106,7 +119,7 @@ await t.test("a pair without a quorum service gets no data-damaging fault", (t) 
   t.ok(bare.length > 30, `${bare.length} plans have none`);
   for (const { seed, steps } of bare)
     t.notOk(
-      steps.some((step) => damagesData(nameOfStep(step))),
+      steps.some((step) => damagesData(nameOfStep(step)) && !isOutside(step)),
       `seed ${seed}`,
     );
   t.ok(plans.some(({ steps }) => steps.some((step) => damagesData(nameOfStep(step)))));

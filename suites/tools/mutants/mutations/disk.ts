@@ -12,8 +12,8 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/host/start.ts",
-        find: "acceptsTorn ? [...acceptTornBlocks(host)] : []",
-        replace: "[...acceptTornBlocks(host)]",
+        find: "hasNoPeer ? torn.sealable() : []",
+        replace: "torn.list()",
       },
     ],
   },
@@ -107,10 +107,43 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a truncated standalone disk is sealed",
-    rule: "P34",
-    edits: [{ file: "node/core/pair/host/start.ts", find: "isErased || ", replace: "" }],
+    rule: "P48",
+    only: "swarm/disk",
+    edits: [
+      {
+        file: "node/core/disk/file-length.ts",
+        find: "if (missing.length === 0) return;",
+        replace: "if (missing.length >= 0) return;",
+      },
+    ],
+  },
+  {
+    name: "a restart forgets a corrupt block",
+    rule: "P48",
+    only: "swarm/disk",
+    edits: [
+      { file: "node/core/pair/host/reconcile.ts", find: "markCorruptIfDue(host);", replace: "" },
+    ],
+  },
+  {
+    name: "a resync begins although its source has a corrupt block",
+    rule: "P49",
+    only: "swarm/disk",
+    edits: [
+      { file: "node/core/pair/resync/source.ts", find: " || host.corrupt.count > 0", replace: "" },
+      {
+        file: "node/core/pair/resync/source.ts",
+        find: "if (host.corrupt.count > 0) {",
+        replace: "if (false) {",
+      },
+    ],
+  },
+  {
+    name: "a standalone disk with erased blocks is sealed",
+    rule: "P48",
+    edits: [{ file: "node/core/pair/resync/torn.ts", find: "!isErased && ", replace: "" }],
     beyondPlans: {
-      why: "Random plans do not destroy the only current copy",
+      why: "Random plans erase no whole block of the only current copy",
       suite: "suites/node/core/quick/pair/resync/torn-blocks.test.ts",
     },
   },
