@@ -14,7 +14,7 @@ import { problemsOf } from "../../harness/support/user-module.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { impairedByCustom } from "./custom-step.ts";
 import { type ActiveFault, type FaultContext, orHeal, type Proof, shareOf, span } from "./fault.ts";
-import { type AnyFault, FAULTS, type FaultSpec, faultOf, inject } from "./registry.ts";
+import { type AnyFault, FAULTS, type FaultSpec, faultOf, idleFieldIn, inject } from "./registry.ts";
 import { targetSchema } from "./target.ts";
 
 const HINT = "See docs/guides/extending.md.";
@@ -76,6 +76,11 @@ async function injectCustom(
   context: FaultContext,
 ): Promise<ActiveFault> {
   const parts: ActiveFault[] = [];
+  /** The parts that leave a host down, unless the user's code has healed them. */
+  const kills = new Set<ActiveFault>();
+  const restart = async (part: ActiveFault): Promise<void> => {
+    if (kills.delete(part)) await part.restart?.();
+  };
   const healParts = async (): Promise<void> => {
     for (const part of parts.splice(0).reverse()) await part.heal();
   };
@@ -86,7 +91,8 @@ async function injectCustom(
     async inject(step) {
       const part = await injectPart(step, rig, context);
       parts.push(part);
-      return { proof: () => part.proof(), heal: () => part.heal() };
+      if (part.restart !== undefined) kills.add(part);
+      return { proof: () => part.proof(), heal: () => part.heal().then(() => restart(part)) };
     },
     random: () => shareOf(context),
     hosts: () => rig.hosts(),
@@ -106,6 +112,9 @@ async function injectCustom(
     target,
     at,
     proof: () => proofOf(injection),
+    async restart() {
+      for (const part of [...kills]) await restart(part);
+    },
     async heal() {
       if (isHealed) return;
       isHealed = true;
@@ -133,6 +142,8 @@ async function injectPart(
   const timed = Object.keys(fields).filter((field) => fields[field] === span);
   const untimed = Object.entries(fields).filter(([field]) => !timed.includes(field));
   const spec = parse(v.strictObject(Object.fromEntries(untimed)), given, name);
+  const idle: string | null = idleFieldIn({ ...given, fault: name });
+  if (idle !== null) throw new Error(`${name}: ${idle}`);
   const spans = Object.fromEntries(timed.map((field) => [field, 0]));
   return inject({ ...spec, ...spans, fault: name } as FaultSpec, rig, context);
 }

@@ -21,7 +21,7 @@ import {
   span,
 } from "./fault.ts";
 import { keepDown, killProcesses } from "./process-end.ts";
-import { cutPower } from "./process-faults.ts";
+import { cutPower, idleSecondStart } from "./process-faults.ts";
 import { HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
 import { hasBadBlock, lookAt, PLACE_FLAG, PLACES, placeEntry } from "./written-blocks.ts";
 
@@ -60,6 +60,7 @@ export const damageDisk = defineFault({
     place: PLACE_FLAG,
     file: { flag: "--file <glob>", help: "only these files of a server" },
   },
+  idleField: idleSecondStart,
   spoilsCopy: true,
   editsFiles: true,
   targets: { ...HOSTS, first: ({ first }, places) => resolveHost(first, places) },

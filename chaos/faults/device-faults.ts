@@ -26,6 +26,8 @@ import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.
 /** The ways in which the device can fail. */
 const HOW = ["offline", "read-error", "write-error", "full", "stall", "slow"] as const;
 
+const SLOW_MS = 50;
+
 const WHOLE: DiskFault = { kind: "none" };
 
 /** The disk fails under a running host. */
@@ -44,7 +46,7 @@ export const breakDisk = defineFault({
     on: targetSchema,
     how: v.optional(v.picklist(HOW), "offline"),
     /** For `slow` only: the delay added to each flush. */
-    slowMs: v.optional(duration({ min: 1, max: 10_000 }), 50),
+    slowMs: v.optional(duration({ min: 1, max: 10_000 }), SLOW_MS),
     /** Healing puts in a blank disk instead of repairing this one. */
     replace: v.optional(v.boolean()),
     restart: restartEntry,
@@ -59,6 +61,11 @@ export const breakDisk = defineFault({
     },
     replace: { flag: "--replace", help: "heal with a blank disk" },
     restart: RESTART_FLAG,
+  },
+  idleField({ how, slowMs }) {
+    // A scenario that `shrink` writes spells out every default.
+    const isGiven: boolean = slowMs !== undefined && (how === undefined || slowMs !== SLOW_MS);
+    return isGiven && how !== "slow" ? "`slowMs` needs `how: slow`" : null;
   },
   words: { phrase: "gets a faulty disk", noun: "full disk" },
   healed: ({ how }) => (how === "full" ? "had free space again" : "had a working disk again"),

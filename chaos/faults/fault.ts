@@ -62,6 +62,11 @@ export interface Fault<
   readonly flags?: { readonly [Field in keyof NoInfer<Fields>]?: Flag };
   /** Why these fields do not go together; null if they do. */
   conflict?(spec: SpecOf<Fields>): string | null;
+  /**
+   * Why a field would have no effect; null if each has one.
+   * @param given the step as the user wrote it, without defaults
+   */
+  idleField?(given: Readonly<Record<string, unknown>>): string | null;
   /** The fields that name a target. Each resolver throws BAD_SCENARIO if it does not exist. */
   readonly targets: Readonly<Record<string, Resolver<SpecOf<Fields>>>>;
   /**
@@ -119,6 +124,11 @@ export interface Flag {
   readonly implies?: Readonly<Record<string, string>>;
 }
 
+/** The `idleField` of a fault that is over at once. */
+export function nothingToHeal({ forMs }: Readonly<Record<string, unknown>>): string | null {
+  return forMs === undefined ? null : "has nothing to heal, so it takes no `forMs`";
+}
+
 /** Infers the types of a definition. */
 export function defineFault<
   const Name extends string,
@@ -156,6 +166,11 @@ export interface ActiveFault {
   readonly healAfterMs?: number;
   /** A process that `heal` does not restart. */
   readonly leavesDown?: string;
+  /**
+   * Restarts that process. It follows a heal that `forMs` or the user asks for, but not the one at
+   * the end of a run.
+   */
+  restart?(): Promise<void>;
   /**
    * Whether the fault has run its course, with or without effect. Absent if it never does so by
    * itself, or does so immediately.

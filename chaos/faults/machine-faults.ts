@@ -12,7 +12,7 @@ import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { vmOfView } from "../../harness/vm/vm-view.ts";
-import { defineFault, type Proof } from "./fault.ts";
+import { defineFault, nothingToHeal, type Proof } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { endsOf, powerCycle, returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
@@ -27,6 +27,7 @@ export const crashGuest = defineFault({
   fields: {
     on: v.optional(targetSchema, "active"),
   },
+  idleField: nothingToHeal,
   takesOut: "ends",
   targets: A_HOST,
   impairs: itsTarget,
@@ -147,6 +148,7 @@ export const memoryBitflip = defineFault({
     /** Zero-based index of a 64 KiB page in the machine's memory. */
     page: v.optional(wholeNumber(0, 65_535), UNUSED_PAGE),
   },
+  idleField: nothingToHeal,
   targets: A_HOST,
   impairs: itsTarget,
   vm: "one",

@@ -21,7 +21,7 @@ const finalKills = new WeakMap<Rig, Map<string, number>>();
 const outagesOf = createOverlaps<object>();
 
 /**
- * Marks a killed host as permanently down, so that healing an earlier fault does not restart it.
+ * Marks a killed host as down, so that healing an earlier fault does not restart it.
  */
 export function killForGood(host: string, rig: Rig): void {
   const kills = finalKills.get(wholeRig(rig)) ?? new Map<string, number>();
@@ -35,7 +35,7 @@ export function isKeptDown(process: string, rig: Rig): boolean {
 
 /**
  * Call when a fault starts.
- * @returns a heal that restarts the host, unless it has since been killed permanently or another
+ * @returns a heal that restarts the host, unless it has since been hit by `kill-host` or another
  * fault keeps it down
  */
 export function returnOf(host: string, rig: Rig): () => Promise<void> {

@@ -11,7 +11,14 @@ import { STORAGE } from "../../node/core/pool/contract.ts";
 import { OUTAGE_MS } from "./column.ts";
 import { type ActiveFault, defineFault, optionalSpan, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { endsOf, keepDown, killForGood, killProcesses, returnAfterReboot } from "./process-end.ts";
+import {
+  endsOf,
+  keepDown,
+  killForGood,
+  killProcesses,
+  returnAfterReboot,
+  returnOf,
+} from "./process-end.ts";
 import {
   A_SERVICE,
   ANY_HOST,
@@ -27,11 +34,11 @@ import {
 
 /**
  * Power loss of one host: its process gets SIGKILL and its disk loses unflushed writes. The host
- * stays down.
+ * stays down, unless `forMs` or the user heals the fault.
  */
 export const killHost = defineFault({
   name: "kill-host",
-  summary: "kills a host, which stays down; a host of the pair loses unflushed data",
+  summary: "kills a host, which stays down unless healed; a host of the pair loses unflushed data",
   effect: {
     local: "SIGKILL. The host models its own disk cache, so writes still in it are lost",
     sim: "the host stops, possibly mid-step. Its disk keeps flushed sectors and a random subset of the others",
@@ -49,7 +56,9 @@ export const killHost = defineFault({
     const { at, proof } = await killProcesses([target], rig);
     killForGood(target, rig);
     const isReplaced = (): boolean => rig.alive(target);
-    return { target, at, leavesDown: target, heal: () => Promise.resolve(), isReplaced, proof };
+    const heal = (): Promise<void> => Promise.resolve();
+    const restart = returnOf(target, rig);
+    return { target, at, leavesDown: target, heal, restart, isReplaced, proof };
   },
 });
 
@@ -205,6 +214,16 @@ export const killStorage = defineFault({
   inject: async ({ on }, rig) => killUntilHealed(rig.resolve(on), rig),
 });
 
+function hasSecondStart({ secondAfterMs = 0 }: Readonly<Record<string, unknown>>): boolean {
+  return secondAfterMs !== 0;
+}
+
+/** A heal on request starts all hosts at once. */
+export function idleSecondStart(given: Readonly<Record<string, unknown>>): string | null {
+  const isIdle: boolean = hasSecondStart(given) && given["forMs"] === undefined;
+  return isIdle ? "`secondAfterMs` needs `forMs`" : null;
+}
+
 /**
  * Power loss: the hosts die at once and lose their disk caches. One restarts first, then the
  * others.
@@ -235,6 +254,12 @@ export const cutPower = defineFault({
       help: "delay before the second host",
       parse: "duration",
     },
+  },
+  idleField({ on = "all", ...given }) {
+    const isOneHost = on !== "all" && !String(on).includes(",");
+    return isOneHost && hasSecondStart(given)
+      ? "`secondAfterMs` needs several hosts"
+      : idleSecondStart(given);
   },
   words: { phrase: "loses power", noun: "power loss" },
   cause: () => "power",

@@ -110,6 +110,13 @@ export function faultOf(name: string, faults = FAULTS): AnyFault | undefined {
   return faults.find((fault) => fault.name === name);
 }
 
+/** Why a field of this step, as the user wrote it, would have no effect; null if each has one. */
+export function idleFieldIn(given: unknown, faults = FAULTS): string | null {
+  if (typeof given !== "object" || given === null) return null;
+  const fields: Readonly<Record<string, unknown>> = { ...given };
+  return faultOf(String(fields["fault"]), faults)?.idleField?.(fields) ?? null;
+}
+
 export function isSilentOnDisk(name: string): boolean {
   return faultOf(name)?.damage === "silent";
 }

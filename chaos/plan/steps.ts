@@ -18,6 +18,7 @@ import {
   type BuiltInFault,
   FAULTS,
   faultOf,
+  idleFieldIn,
   type Spreadable,
 } from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
@@ -218,8 +219,10 @@ const planOperator = v.strictObject({ ...planTiming, ...operatorEntries });
 
 const handTiming = { vm, forMs: v.optional(spanSchema) };
 /** A fault injected into a running cluster. Without `forMs` it lasts until it is healed. */
-export const handFaultSchemaOf = (faults: readonly AnyFault[]) =>
-  faultSchema(handTiming, v.optional(spanSchema, 0), faults);
+export function handFaultSchemaOf(faults: readonly AnyFault[]) {
+  const schema = faultSchema(handTiming, v.optional(spanSchema, 0), faults);
+  return v.lazy((input) => refusing(schema, idleFieldIn(input) ?? laterImageIn(input)));
+}
 export const handFaultSchema = handFaultSchemaOf(FAULTS);
 /** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
@@ -259,7 +262,9 @@ const hasField = (input: unknown, field: string): input is object =>
 /** A step as a person writes it. */
 const scenarioStepSchema = (fault: typeof scenarioFault) =>
   v.pipe(
-    v.lazy((input) => (hasField(input, "operator") ? scenarioOperator : fault)),
+    v.lazy((input) =>
+      hasField(input, "operator") ? scenarioOperator : refusing(fault, idleFieldIn(input)),
+    ),
     v.check(hasOneInstant, "needs either `atMs` or `when`"),
     v.check(
       (step) => !("force" in step) || step.operator.startsWith("dr-"),
@@ -322,6 +327,22 @@ export const planStepsSchema = v.array(
     return !isBuiltIn && hasField(input, "impairs") ? planCustomFault : planFault;
   }),
 );
+
+/** The same schema, which also refuses a valid step if there is a reason. */
+function refusing<Schema extends v.GenericSchema>(schema: Schema, why: string | null): Schema {
+  if (why === null) return schema;
+  return v.pipe(
+    schema,
+    v.check(() => false, why),
+  ) as v.GenericSchema as Schema;
+}
+
+/** A running cluster has saved its disks only once. */
+function laterImageIn(input: unknown): string | null {
+  if (typeof input !== "object" || input === null || !("image" in input)) return null;
+  const isFirst: boolean = input.image === undefined || input.image === "calm";
+  return isFirst ? null : "`image` can name a step only in a scenario";
+}
 
 function conflictIn(step: ScenarioStep): string | null {
   return "fault" in step ? (faultOf(step.fault)?.conflict?.(step) ?? null) : null;

@@ -220,6 +220,8 @@ function stepOf(step: PlanStep): object {
   return {
     ...timing,
     ...fault,
+    // A stored plan may hold a delay that its kind of disk fault does not use.
+    ...(step.fault === "break-disk" && step.how !== "slow" ? { slowMs: undefined } : {}),
     ...(forMs === null ? {} : { forMs }),
     ...(intoWriteUs === null ? {} : { during: "unfinished-write", intoWriteUs }),
   };

@@ -9,7 +9,7 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Plan } from "../plan.ts";
 import { withValues } from "./cell-plans.ts";
 import type { Cell } from "./grid.ts";
-import { type Keys, REFERENCE, valueAt, type Written } from "./names.ts";
+import { REFERENCE, valueAt, type Written } from "./names.ts";
 
 export interface PlannedCell {
   readonly cell: Cell;
@@ -23,11 +23,9 @@ interface Need {
   readonly what: string;
   /** The settings that decide whether it is met. */
   readonly dependsOn?: readonly string[];
-  readonly isMet: (plan: Plan, written: Written, keys: Keys) => boolean;
+  readonly isMet: (plan: Plan, written: Written) => boolean;
 }
 
-/** These faults have nothing to undo. */
-const FINAL_FAULTS = ["kill-host", "crash-guest", "memory-bitflip"];
 /** Enough for the seed's own choices, such as `preferred: any`, to differ from a fixed value. */
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 
@@ -90,15 +88,8 @@ const NEEDS: readonly Need[] = [
     paths: /\.resyncKBps$/,
     what: "a host that returns, as after restart-host",
     dependsOn: ["fault"],
-    isMet: ({ steps }) => steps.some((step) => !("fault" in step) || step.fault !== "kill-host"),
-  },
-  {
-    paths: /^steps\.\d+\.forMs$/,
-    what: "a fault that can be healed, such as restart-host or pause-host",
-    dependsOn: ["fault"],
-    isMet: ({ steps }, written, keys) =>
-      !FINAL_FAULTS.includes(String(valueAt(written, [...keys.slice(0, -1), "fault"]))) ||
-      steps.some((step) => step.when?.after === "healed"),
+    isMet: ({ steps }) =>
+      steps.some((step) => !("fault" in step) || step.fault !== "kill-host" || step.forMs !== null),
   },
 ];
 
@@ -120,7 +111,7 @@ export function requireEffects(
       // The command that replays one cell of a larger experiment must stay valid.
       const isPartOfMore = cells.length === 1 && dependsOn.some((field) => fields.includes(field));
       if (!paths.test(keys.join(".")) || isPartOfMore) continue;
-      if (planned.some(({ plan, fields }) => isMet(plan, fields, keys))) continue;
+      if (planned.some(({ plan, fields }) => isMet(plan, fields))) continue;
       throw new UsageError(`${refusal}: it needs ${what}`, REFERENCE);
     }
     if (!changesPlans(cells, index))

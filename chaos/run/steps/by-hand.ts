@@ -71,7 +71,7 @@ export class HandFaults {
     whenFree: (act: () => Promise<void>) => void,
   ) {
     this.#rig = rig;
-    this.#injections = new Injections(rig, { faults: by.known ?? FAULTS, restartsKilled: true });
+    this.#injections = new Injections(rig, { faults: by.known ?? FAULTS });
     this.#images = by.images;
     this.#whenFree = whenFree;
     for (const injection of by.open) this.#injections.adopt(injection);
@@ -87,11 +87,9 @@ export class HandFaults {
       const message = `there is no fault "${String(fields["fault"])}"`;
       throw new HarnessError("BAD_SCENARIO", message, { hint: LIST_HINT });
     }
-    const isTimed = forMs !== null;
-    const step = stepOf(
-      read(handFaultSchemaOf(faults), isTimed ? { ...fields, forMs } : fields),
-      0,
-    );
+    const given = forMs === null ? fields : { ...fields, forMs };
+    const isTimed = given["forMs"] !== undefined;
+    const step = stepOf(read(handFaultSchemaOf(faults), given), 0);
     const injection = await this.#injections.inject(step, { images: this.#images, isTimed });
     this.#injections.forgetHealed(LISTED_MAX);
     if (isTimed) this.#timed.add(injection);

@@ -67,19 +67,13 @@ export class Injections {
   /** The faults that this cluster knows. */
   readonly faults: readonly AnyFault[];
   readonly #rig: Rig;
-  readonly #restartsKilled: boolean;
   readonly #replacements = new Replacements();
   #entries: Entry[] = [];
   #count = 0;
 
-  /**
-   * @param options.restartsKilled A heal also restarts a process that the fault ended for good.
-   * Plans use `restart-host` for this, but a user who heals a kill expects the host back.
-   */
-  constructor(rig: Rig, { faults = FAULTS, restartsKilled = false } = {}) {
+  constructor(rig: Rig, { faults = FAULTS } = {}) {
     this.faults = faults;
     this.#rig = rig;
-    this.#restartsKilled = restartsKilled;
   }
 
   get all(): readonly Injection[] {
@@ -124,21 +118,21 @@ export class Injections {
     return injection.proof ?? this.#replacements.proofOf(injection);
   }
 
-  /** Records the proof, then heals. Idempotent. */
+  /** Records the proof, then heals. A killed host restarts. Idempotent. */
   async heal(injection: Injection): Promise<void> {
     const noteReplaced = this.#watchBeyond(this.#rig.now());
     await this.#heal(injection);
     noteReplaced(injection, this.#rig.now());
   }
 
-  /** Heals, and restarts a process that the fault has left down. */
+  /** Heals, and restarts a process that the fault has left down even if it was healed before. */
   async restore(injection: Injection): Promise<void> {
     await this.heal(injection);
     const { leavesDown } = injection.active;
     if (leavesDown !== undefined && !this.#rig.alive(leavesDown)) await this.#rig.start(leavesDown);
   }
 
-  async #heal(injection: Injection): Promise<void> {
+  async #heal(injection: Injection, { restartsKilled = true } = {}): Promise<void> {
     const entry = this.#entries.find((one) => one === injection);
     if (entry === undefined || entry.isHealed) return;
     entry.isHealed = true;
@@ -148,8 +142,7 @@ export class Injections {
     const replaced = replacedBy === undefined ? {} : { replacedBy };
     this.#rig.report("proof", { ...fieldsOf(entry), hasBitten, why, ...replaced });
     await entry.active.heal();
-    const { leavesDown } = entry.active;
-    if (this.#restartsKilled && leavesDown !== undefined) await this.#rig.start(leavesDown);
+    if (restartsKilled) await entry.active.restart?.();
     this.#rig.report("fault", { ...fieldsOf(entry), state: "healed" });
   }
 
@@ -159,8 +152,10 @@ export class Injections {
     this.#entries = this.#entries.filter(({ isHealed }, index) => !isHealed || index >= cut);
   }
 
+  /** Ends the faults that are left. A killed host stays down, unless its restart was scheduled. */
   async healAll(): Promise<void> {
-    for (const entry of this.#entries) await this.#heal(entry);
+    for (const entry of this.#entries)
+      await this.#heal(entry, { restartsKilled: entry.due.length > 0 });
   }
 
   /** When the next scheduled heal is due; null if there is none. */

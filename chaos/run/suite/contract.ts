@@ -27,7 +27,7 @@ export interface Injected {
   readonly at: Micros;
   /** Evidence that the fault took effect. Call before `heal`. */
   proof(): Proof;
-  /** Undoes what can be undone. Idempotent. */
+  /** Ends the fault, and restarts a host that it has killed. Damaged data stays so. Idempotent. */
   heal(): Promise<void>;
 }
 

@@ -176,7 +176,7 @@ const REFUSED: readonly (readonly [words: string, said: RegExp, text?: string])[
   [`${HANG} --vary routeFactor=2`, /routeFactor has no effect/],
   [`${HANG} --vary distance=0mi --vary routeFactor=1,2`, /all of its values give the same runs/],
   [`${HANG} --vary thinkMs=5,50 --rate 100`, /thinkMs has no effect/],
-  ["level2/kill-active --vary forMs=1s,2s", /forMs has no effect/],
+  ["level2/vm-crash --vary forMs=1s,2s", /has nothing to heal/],
   ["level3/hang-active --vary level=2,3", /needs Level 3.* Use level2\/hang-active/],
   [`${HANG} --vary rate=10,20 --rate 5`, /--rate sets rate, which is varied/],
   [`${HANG} --vary level=2 --vary level=3`, /level is given twice/],

@@ -1,9 +1,11 @@
 /** Breaks a live cluster, and compares its incidents and `/healthz` with an outside client's times. */
+
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Test } from "tap";
+import { idleFieldIn } from "../../../chaos/faults/registry.ts";
 import { ClusterClient } from "../../../chaos/uses/cluster/client.ts";
 import type { ClusterStatus } from "../../../chaos/uses/cluster/control/control.ts";
 import type { Incident } from "../../../harness/record/incidents.ts";
@@ -25,7 +27,8 @@ const BASELINE_WRITES = 20;
 
 export function fault(fields: Readonly<Record<string, unknown>>, forMs = FAILURE_MS): Failure {
   return async (cluster) => {
-    await cluster.ask("fault", { fields, forMs });
+    const takesDuration = idleFieldIn({ ...fields, forMs }) === null;
+    await cluster.ask("fault", { fields, forMs: takesDuration ? forMs : null });
     await setTimeout(forMs);
   };
 }

@@ -296,15 +296,7 @@ export const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> =
   },
   lossy: (draws) => one(lossyLink(draws)),
   damage: damageWhileStopped,
-  "disk-faults": (draws) =>
-    one({
-      fault: "break-disk",
-      on: draws.pick(HOSTS),
-      how: draws.pick(["offline", "read-error", "write-error", "full", "stall", "slow"]),
-      slowMs: draws.between(1, 300),
-      forMs: span(draws, 3_000),
-      intoWriteUs: intoWrite(draws),
-    }),
+  "disk-faults": (draws) => one(brokenDisk(draws)),
   "disk-lies": (draws) =>
     draws.chance(700) ? one(silentDiskFault(draws)) : silentFaultDuringClaim(draws),
   doubt,
@@ -319,6 +311,14 @@ export const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> =
           forMs: span(draws, 1_500),
         }),
 };
+
+function brokenDisk(draws: PlanDraws): DrawnStep {
+  const on = draws.pick(HOSTS);
+  const how = draws.pick(["offline", "read-error", "write-error", "full", "stall", "slow"]);
+  const slowMs = draws.between(1, 300);
+  const timing = { forMs: span(draws, 3_000), intoWriteUs: intoWrite(draws) };
+  return { fault: "break-disk", on, how, ...(how === "slow" && { slowMs }), ...timing };
+}
 
 /** Per mille of operator steps that drain a host for maintenance. */
 const DRAINED = 300;
