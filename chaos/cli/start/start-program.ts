@@ -74,6 +74,7 @@ function addInit(program: Command, shell: Shell): void {
         files,
         commands,
         notes = [],
+        steps = [],
       } = system === undefined
         ? writeStarter(project)
         : await writeStackStarter(project, system, shell, fitsOn(shell.outScreen, isVerbose));
@@ -82,6 +83,6 @@ function addInit(program: Command, shell: Shell): void {
         ...(folder === "." ? [] : [`  cd ${quoted(folder)}`]),
         ...commands.map((command) => `  ${command}`),
       ];
-      shell.out(renderInit({ files, notes, commands: next }, shell.outScreen, isVerbose));
+      shell.out(renderInit({ files, notes, steps, commands: next }, shell.outScreen, isVerbose));
     });
 }

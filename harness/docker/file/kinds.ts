@@ -16,7 +16,8 @@ export function wordsIn(words: string): RegExp {
 const KINDS = {
   /** It only shows or copies what a store holds. */
   viewer: wordsIn(`adminer pg(admin|web|hero|badger) pev phpmyadmin pma mongo-?express dbgate
-    redis-?(commander|insight) cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper`),
+    redis-?(commander|insight) cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper
+    postgres-meta`),
   tool: wordsIn(`mail(hog|pit|dev|catcher|crab|slurper|server)? smtp(4dev)? postfix inbucket greenmail
     prometheus grafana alertmanager loki promtail tempo jaeger(tracing)? zipkin otel opentelemetry
     kibana logstash filebeat fluent(d|-bit) telegraf cadvisor netdata dozzle portainer watchtower
@@ -24,11 +25,12 @@ const KINDS = {
     wiremock mockserver selenium ngrok cloudflared certbot tika gotenberg clamav ollama`),
   proxy: wordsIn(`nginx openresty caddy traefik haproxy envoy varnish kong pgbouncer pgpool pgcat
     proxysql twemproxy toxiproxy socat`),
-  store: wordsIn(`postgres(ql)? postgis timescale(db)? pgvector(o-rs)? patroni spilo citus mysql
-    mariadb percona mssql sql-?server azure-sql-edge oracle(db)? cockroach(db)? mongo(db)? couchdb
-    cassandra scylla(db)? dynamodb redis valkey keydb dragonfly(db)? memcached etcd zookeeper kafka
-    redpanda rabbitmq nats pulsar activemq mosquitto emqx elasticsearch opensearch solr meilisearch
-    typesense qdrant weaviate chroma(db)? milvus clickhouse influxdb neo4j minio seaweedfs`),
+  store: wordsIn(`postgres(ql)? postgis timescale(db)? pgvecto(r|-rs) pgautoupgrade paradedb patroni
+    spilo citus mysql mariadb percona mssql sql-?server azure-sql-edge oracle(db)? cockroach(db)?
+    mongo(db)? couchdb cassandra scylla(db)? dynamodb redis valkey keydb dragonfly(db)? memcached
+    etcd zookeeper kafka redpanda rabbitmq nats pulsar activemq mosquitto emqx elasticsearch
+    opensearch solr meilisearch typesense qdrant weaviate chroma(db)? milvus clickhouse influxdb
+    neo4j minio seaweedfs`),
 } as const;
 const STORE_NAME = /^(.*[-_])?(db|database|cache|broker)$/i;
 
@@ -68,7 +70,8 @@ export function commandOf({ config }: StackNode): string {
 const SERVERS = {
   etcd: /^etcd/,
   redis: /^(redis|valkey)(-stack(-server)?|-sentinel)?$/,
-  postgres: /^(postgres|postgresql|postgis|timescaledb(-ha)?|pgvector|spilo.*|patroni)$/,
+  postgres:
+    /^((vchord-)?postgres|postgresql(-repmgr)?|postgis|timescaledb(-ha)?|pgvecto(r|-rs)|pgautoupgrade|paradedb|citus|spilo.*|patroni)$/,
   mysql: /^(mysql(-server)?|mariadb(-galera)?|percona(-server|-xtradb-cluster)?)$/,
   nats: /^nats$/,
 } as const;

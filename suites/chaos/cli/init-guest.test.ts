@@ -15,8 +15,9 @@ import {
   stackWorkflow,
 } from "../../../chaos/cli/start/init/workflows.ts";
 import { configSchema } from "../../../harness/docker/file/deployment.ts";
-import { isApplication } from "../../../harness/docker/file/kinds.ts";
+import { isApplication, kindOf } from "../../../harness/docker/file/kinds.ts";
 import { nodesOf } from "../../../harness/docker/file/stack.ts";
+import { countedOf } from "../../../harness/servers/external/entrances/starters.ts";
 import { parseRequestFile } from "../../../harness/workload/requests/syntax/file.ts";
 import type { Screen } from "../../../reports/support/screen.ts";
 import { guestOf } from "../../support/compose-guest.ts";
@@ -41,13 +42,13 @@ function runStepIn(cwd: string, name = "faultline-failover.yml") {
 
 await t.test("a stack gets a starter, and a workflow that compares two faults", async (t) => {
   const cwd = t.testdir({ ".git": {} });
-  const { files, advice, details } = await init(cwd, STACK);
+  const { files, steps, details } = await init(cwd, STACK);
   t.same(files, [
     { path: "requests.http", state: "created" },
     { path: WORKFLOW, state: "created" },
   ]);
   t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://app:8080/");
-  t.match([...advice, ...details].join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
+  t.match([...steps, ...details].join("\n"), /replace each \{\{FILL_IN.*again with --workload/s);
   t.match(
     runStepIn(cwd)?.run,
     /^exec faultline run level2\/kill-active any\/isolate-primary --failovers 20 --guest '?\.\/compose\.yml#db'? --workload \.\/requests\.http .*--baseline results\/base/,
@@ -64,14 +65,71 @@ await t.test("each known store gets a COUNT, so only the write is left to fill i
     viewer: { image: "mongo-express" },
     seed: { image: "postgres:18", command: ["psql", "-f", "seed.sql"] },
   };
-  const { advice } = await init(cwd, { ...STACK, ...others });
-  t.match(advice.join(), /: a request that stores something\.$/);
+  const { steps } = await init(cwd, { ...STACK, ...others });
+  t.match(steps.join(), /: a request that stores something\.$/);
   const text = readFileSync(join(cwd, "requests.http"), "utf8");
   const filled = text.replace(/\{\{FILL_IN_(WRITE_PATH|FIELD)\}\}/g, "orders");
   const { reads, notes } = parseRequestFile(filled, "/requests.http", {});
   const counts = reads.map(({ name, command }) => `${name} ${command?.kind} ${command?.service}`);
   t.same(counts.sort(), ["read-blog count blog", "read-db count db", "read-docs count docs"]);
   t.same(notes, []);
+});
+
+function countedIn(services: Record<string, object>): readonly string[] {
+  return countedOf(nodesOf(v.parse(configSchema, { name: "shop", services })));
+}
+
+await t.test("images that are built on a known store get a COUNT", async (t) => {
+  const images: readonly string[] = [
+    ...["tensorchord/pgvecto-rs:pg16", "pgautoupgrade/pgautoupgrade", "paradedb/paradedb"],
+    ...["bitnami/postgresql-repmgr", "citusdata/citus", "percona/percona-server-mongodb:8.0"],
+  ];
+  for (const image of images) t.same(countedIn({ main: { image } }), ["main"], image);
+  const services = { meta: { image: "supabase/postgres-meta" } };
+  t.same(nodesOf(v.parse(configSchema, { name: "shop", services })).map(kindOf), ["viewer"]);
+});
+
+await t.test("a set of replicas gets one COUNT, and unrelated stores one each", async (t) => {
+  const postgres = { image: "postgres:18" };
+  const member = (set: string) => ({ image: "mongo:8", command: ["mongod", "--replSet", set] });
+  const copy = ["sh", "-c", "pg_basebackup -h main -D $PGDATA -R && exec postgres"];
+  const mongo = { arbiter: member("rs0"), one: member("rs0"), two: member("rs0") };
+  t.same(countedIn({ copy: { ...postgres, command: copy }, main: postgres, ...mongo }).toSorted(), [
+    "main",
+    "one",
+  ]);
+  const replica = { image: "mariadb:11", environment: { MARIADB_MASTER_HOST: "source" } };
+  t.same(countedIn({ replica, source: { image: "mariadb:11" } }), ["source"]);
+  t.same(countedIn({ one: member("rs0"), two: member("rs1") }), ["one", "two"]);
+  t.same(countedIn({ db1: postgres, db2: postgres }), ["db1", "db2"]);
+  const logical = ["postgres", "-c", "max_replication_slots=4"];
+  const other = { ...postgres, command: logical, environment: { POSTGRES_USER: "postgres" } };
+  t.same(countedIn({ other, postgres }), ["other", "postgres"], "a user's name is no host");
+});
+
+await t.test("init says what a kept request file lacks", async (t) => {
+  const cwd = t.testdir({ ".git": {} });
+  const stepsFor = async (text: string): Promise<string> => {
+    writeFileSync(join(cwd, "requests.http"), text);
+    return (await init(cwd, STACK)).steps.join();
+  };
+  const write = "# @name write\nPOST http://app:8080/orders/{{id}}\n";
+  t.match(
+    await stepsFor("GET http://app:8080/a\n\n###\nGET http://app:8080/b\n"),
+    /would refuse the kept requests\.http: .*"# @name write".*"### read-db" .*"COUNT db"/,
+  );
+  t.match(await stepsFor(write), /has no read.*"COUNT db"/);
+  t.match(await stepsFor(write.replace("orders", "{{path}}")), /http:2: .*path.* is not defined/);
+  t.match(await stepsFor(write.replace("orders", "{{FILL_IN_PATH}}")), /replace each/);
+  t.equal(await stepsFor(`${write}\n### read-db\nCOUNT db\n`), "");
+});
+
+await t.test("a step is shown, however many notes precede it", async (t) => {
+  const notes = Array.from({ length: 30 }, (_, index) => `note ${index}`);
+  const output = { files: [], notes, steps: ["fill it in"], commands: [] };
+  const shown: string = renderInit(output, { width: 80 } as Screen, false);
+  t.match(shown, /- fill it in\n- For \d+ more warnings/);
+  t.ok(shown.trimEnd().split("\n").length <= 20);
 });
 
 await t.test("a given request file is named from the compose file's folder", async (t) => {

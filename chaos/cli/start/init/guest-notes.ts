@@ -31,10 +31,16 @@ function namesOf({ members }: ComposeGuest): string {
   return members.map(({ name }) => name).join(", ");
 }
 
-/** What will run, and what it may do to the user's machine and data. */
-export function leadOf({ guest, requests }: Cluster): readonly string[] {
+/**
+ * What will run, and what it may do to the user's machine and data.
+ * @param isNew the project had no faultline.yml. Its cluster's volumes may exist all the same.
+ */
+export function leadOf({ guest, requests }: Cluster, isNew: boolean): readonly string[] {
+  const data: string = isNew
+    ? "A new protected copy starts empty."
+    : "The protected copy keeps its data.";
   return [
-    `${namesOf(guest)} will run at Level ${guest.level}. The protected copy starts empty.`,
+    `${namesOf(guest)} will run at Level ${guest.level}. ${data}`,
     "The two hosts amount to root on Docker's machine: use only trusted images.",
     ...(requests === undefined ? [] : notesOnRequests(requests)),
   ];

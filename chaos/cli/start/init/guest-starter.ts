@@ -15,7 +15,14 @@ import { UsageError } from "../../../../harness/support/usage-error.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { type Needed, notesOnCheckout } from "./checkout.ts";
 import { projectAt } from "./project.ts";
-import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import {
+  adviceOn,
+  bodiesOf,
+  REQUESTS_FILE,
+  requestsFor,
+  settingsBeside,
+  stepsFor,
+} from "./requests.ts";
 import { createAll, type Starter } from "./starter.ts";
 import { envFieldsOf, FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
 
@@ -43,7 +50,7 @@ interface GuestStarter extends Required<Starter> {
   readonly details: readonly string[];
 }
 
-type Part = Required<Omit<Starter, "commands">>;
+type Part = Required<Pick<Starter, "files" | "notes">> & Pick<Starter, "steps">;
 
 /**
  * Never overwrites a file. The protected service works without these files, so one that cannot be
@@ -81,7 +88,8 @@ export async function writeGuestStarter(
   const offerRequests = (): Part => {
     const counted = countedOf(nodes);
     const files = createAll(folder, { [REQUESTS_FILE]: requestsFor(entrances[0], counted) });
-    return { files, notes: adviceOn(entrances, files[0]?.state === "created", counted) };
+    const steps = stepsFor(join(folder, REQUESTS_FILE), entrances, counted, env);
+    return { files, notes: [adviceOn(entrances)], steps };
   };
   const sources = sourcesOf({ files: service.files, envFile: [] }, env);
   const requests = workload === undefined ? [] : [resolve(cwd, workload)];
@@ -92,7 +100,7 @@ export async function writeGuestStarter(
     files: [...shared, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
     privateFiles: [...overrides, ...sources.privateFiles, ...requests.flatMap(settingsBeside)],
   };
-  const offer = isOffered ? orNote("request file", offerRequests) : { files: [], notes: [] };
+  const offer: Part = isOffered ? orNote("request file", offerRequests) : { files: [], notes: [] };
   const workflow = orNote("workflow", () =>
     addWorkflow(folder, flagsIn(folder), needed, { level, envFiles }),
   );
@@ -108,6 +116,7 @@ export async function writeGuestStarter(
       ...notesOnProfiles(service),
     ],
     advice: offer.notes,
+    steps: offer.steps ?? [],
     details: isOffered ? [LIVE_REQUESTS] : [],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };

@@ -12,6 +12,8 @@ export interface InitOutput {
   readonly files: readonly { readonly path: string; readonly state: string }[];
   /** What the user must know or do, the most important first. */
   readonly notes: readonly string[];
+  /** What the user must do before the commands can work. Always shown, after the notes. */
+  readonly steps?: readonly string[];
   /** Only for `--verbose`. */
   readonly details?: readonly string[];
   /** The last lines, which are not wrapped. */
@@ -26,7 +28,7 @@ export function fitsOn({ width }: Screen, isVerbose: boolean): Fits {
 }
 
 export function renderInit(output: InitOutput, { width }: Screen, isVerbose: boolean): string {
-  const { files, notes, details = [], commands } = output;
+  const { files, notes, steps = [], details = [], commands } = output;
   const compose = (head: readonly string[], shown: readonly string[]): readonly string[] => {
     const items = shown.flatMap((note) =>
       wrap(escapeControls(note), width - 2).map(
@@ -38,10 +40,10 @@ export function renderInit(output: InitOutput, { width }: Screen, isVerbose: boo
     );
   };
   const listed = files.map(({ state, path }) => `${state} ${path}`);
-  if (isVerbose) return `${compose(listed, [...notes, ...details]).join("\n")}\n`;
+  if (isVerbose) return `${compose(listed, [...notes, ...steps, ...details]).join("\n")}\n`;
   const head = listed.length > FILES_MAX ? summaryOf(files) : listed;
   const showing = (shown: readonly string[]): readonly string[] =>
-    compose(head, [...shown, ...restOf(notes.length - shown.length, details.length)]);
+    compose(head, [...shown, ...steps, ...restOf(notes.length - shown.length, details.length)]);
   const fitting: string[] = [];
   for (const note of notes)
     if (heightOf(showing([...fitting, note]), width) <= LINES_MAX) fitting.push(note);

@@ -102,13 +102,14 @@ export async function protectCommand(
   const output = {
     files: [{ state, path: relative(shell.cwd, path) }, ...starter.files],
     notes: [
-      ...leadOf(cluster),
+      ...leadOf(cluster, state === "created"),
       ...(await notesOnSurroundings(service, env, variables, fitsOn(shell.outScreen, isVerbose))),
       ...starter.notes,
       ...warningsOn(service),
       ...starter.advice,
       ...notesOnUnusedSettings(service),
     ],
+    steps: starter.steps,
     details: [...detailsOf(cluster), ...starter.details],
     commands: commandsOf(cluster, { path, envFiles, runs: starter.commands, isVerbose }),
   };

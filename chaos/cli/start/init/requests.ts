@@ -1,7 +1,11 @@
 /** The requests.http that `init` writes for a compose file, and what it tells the user about it. */
 import { dirname, join } from "node:path";
+import type { Env } from "../../../../harness/docker/file/deployment.ts";
 import { contentOf } from "../../../../harness/docker/file/sources.ts";
 import type { Entrance } from "../../../../harness/rig/definition.ts";
+import { HarnessError } from "../../../../harness/support/errors.ts";
+import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { parseInclude } from "../../../../harness/workload/requests/syntax/request.ts";
 
 export const REQUESTS_FILE = "requests.http";
@@ -70,12 +74,8 @@ export function settingsBeside(requestFile: string): readonly string[] {
   return names.map((name) => join(dirname(requestFile), name));
 }
 
-/** @param isNew false if the user's own file was kept */
-export function adviceOn(
-  [best, ...others]: readonly Entrance[],
-  isNew: boolean,
-  counted: readonly string[],
-): string[] {
+/** Where the application seems to be. */
+export function adviceOn([best, ...others]: readonly Entrance[]): string {
   const shown = ({ url, publishedUrl = url, service }: Entrance): string =>
     publishedUrl === url ? url : `${publishedUrl} (${service})`;
   const listOf = (all: readonly Entrance[]): string =>
@@ -91,15 +91,45 @@ export function adviceOn(
     best === undefined || tied.length === 0
       ? guess
       : `The file does not show which URL is the application's. The first guess is ${shown(best)}, but these are as likely: ${listOf(tied)}. Check the URL in ${REQUESTS_FILE}.`;
+  return urls.length === 0 ? place : `${place} Other candidates: ${listOf(urls)}`;
+}
+
+/** What the request file lacks before a run can use it, whether it is new or was kept. */
+export function stepsFor(
+  path: string,
+  [best]: readonly Entrance[],
+  counted: readonly string[],
+  env: Env,
+): readonly string[] {
+  const text: string = contentOf(path);
+  if (!text.includes("{{FILL_IN_")) return stepsForOwnFile(text, path, counted, env);
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
     "a request that stores something",
     ...(counted.length === 0 ? ["one that reads it back"] : []),
   ];
-  return [
-    urls.length === 0 ? place : `${place} Other candidates: ${listOf(urls)}`,
-    ...(isNew
-      ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join(", and ")}.`]
-      : []),
-  ];
+  return [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join(", and ")}.`];
+}
+
+function stepsForOwnFile(
+  text: string,
+  path: string,
+  counted: readonly string[],
+  env: Env,
+): readonly string[] {
+  const counts: string = counted
+    .map((service) => `"### read-${service}" and below it "COUNT ${service}"`)
+    .join(", and ");
+  const read: string = counts || 'a request that finds the id, below the line "# @name read"';
+  try {
+    if (parseRequestFile(text, path, env).reads.length > 0) return [];
+    return [`${REQUESTS_FILE} has no read, so a run cannot find lost writes. Add ${read}.`];
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
+    const needs: string = `It needs a request that stores {{id}}, below the line "# @name write". To check that, add ${read}.`;
+    const hasWrite: boolean = /^\s*(#+|\/\/)\s*(@name\s+)?write/im.test(text);
+    return [
+      `A run would refuse the kept ${REQUESTS_FILE}: ${error.message}. ${hasWrite ? error.hint : needs}`,
+    ];
+  }
 }

@@ -18,7 +18,14 @@ import type { Shell } from "../../shared/shell.ts";
 import { notesOnCheckout } from "./checkout.ts";
 import type { Fits } from "./output.ts";
 import { type Project, packageAt, projectAt } from "./project.ts";
-import { adviceOn, bodiesOf, REQUESTS_FILE, requestsFor, settingsBeside } from "./requests.ts";
+import {
+  adviceOn,
+  bodiesOf,
+  REQUESTS_FILE,
+  requestsFor,
+  settingsBeside,
+  stepsFor,
+} from "./requests.ts";
 import { notesOnUnset } from "./surroundings.ts";
 import { pairWorkflow, stackWorkflow } from "./workflows.ts";
 
@@ -35,6 +42,8 @@ export interface Starter {
   readonly commands: readonly string[];
   /** Paragraphs on what to do before that. */
   readonly notes?: readonly string[];
+  /** What those commands cannot work without. */
+  readonly steps?: readonly string[];
 }
 
 interface StarterFile {
@@ -143,7 +152,8 @@ export async function writeStackStarter(
   });
   const notes = isDatabase
     ? ["The file has only a database, so its own client writes and reads back."]
-    : adviceOn(entrances, written[0]?.state === "created", counted);
+    : [adviceOn(entrances)];
+  const steps = isDatabase ? [] : stepsFor(join(folder, REQUESTS_FILE), entrances, counted, env);
   const sources = sourcesOf({ files: stack?.files ?? [], envFile }, env);
   const needed = [
     ...sources.files,
@@ -154,7 +164,7 @@ export async function writeStackStarter(
   const privateFiles = [...sources.privateFiles, ...settingsBeside(join(folder, REQUESTS_FILE))];
   const missed = notesOnCheckout(project, { files: needed, privateFiles });
   const unset = await notesOnUnset({ files: stack?.files ?? [], envFile }, env, fits);
-  return { files: written, commands: [commandOf()], notes: [...unset, ...notes, ...missed] };
+  return { files: written, commands: [commandOf()], notes: [...unset, ...notes, ...missed], steps };
 }
 
 function scenarioOf({ name }: StarterTarget, command: string): string {

@@ -28,10 +28,11 @@ import { listPublished } from "../../../docker/file/published.ts";
 import { nodesNamed, type StackNode } from "../../../docker/file/stack.ts";
 import { readImage } from "../../../docker/image.ts";
 import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
+import { withoutReplicas } from "./replicas.ts";
 
 const MAIN = wordsIn("api backend app application server web gateway");
 const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook studio");
-const MONGODB = /(^|\/)mongo(db(-\w+-server)?)?$/;
+const MONGODB = /(^|\/)(mongo(db(-\w+-server)?)?|percona-server-mongodb)$/;
 const COMMAND_LINE = wordsIn("cli wp-?cli");
 /** These route by the site's public name, which a request to the service lacks. */
 const BY_HOST = wordsIn("traefik caddy nginx-proxy");
@@ -46,13 +47,14 @@ export function startersOf(nodes: readonly StackNode[]): readonly (StackNode & S
   );
 }
 
-/** The services whose image suggests a store that a request file's `COUNT` knows. */
+/**
+ * The services whose image suggests a store that a request file's `COUNT` knows, one for each set
+ * of replicas.
+ */
 export function countedOf(nodes: readonly StackNode[]): readonly string[] {
   const isKnown = (node: StackNode): boolean =>
     ["postgres", "mysql"].includes(protocolOf(node) ?? "") || MONGODB.test(imageNameOf(node));
-  return startersOf(nodes)
-    .filter(isKnown)
-    .map(({ service }) => service);
+  return withoutReplicas(startersOf(nodes).filter(isKnown)).map(({ service }) => service);
 }
 
 /** Such as the `wordpress:cli` container that installs a site. */

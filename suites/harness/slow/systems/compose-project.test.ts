@@ -315,6 +315,14 @@ await t.test("many unset variables hide no warning about data", options, async (
   t.match(out, /PROVIDER_SETTING_39\. .*bind mounts.*seems to be at/);
 });
 
+await t.test("a second init does not say that the copy starts empty", options, async (t) => {
+  const cwd = project({ "compose.yml": `services: { ${DB}, app: { ${APP} } }` });
+  t.match((await init(cwd)).out, "A new protected copy starts empty.");
+  const { out } = await init(cwd);
+  t.match(out, /The protected copy keeps its data\..*replace each \{\{FILL_IN/);
+  t.notMatch(out, "starts empty");
+});
+
 await t.test("the output has 20 lines at most, and --verbose the rest", options, async (t) => {
   const workers = Array.from("abcdefgh").map((name) => `${name}: { image: x, mem_limit: 1g }`);
   const cwd = project({
