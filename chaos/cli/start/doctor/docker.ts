@@ -8,6 +8,7 @@ import {
   requireDevices,
   requireRootEngine,
 } from "../../../../harness/guests/compose/read/engine.ts";
+import { diagnoseAppArmor } from "./apparmor.ts";
 import { type Finding, findOptional } from "./finding.ts";
 
 /** Leaves out a check that depends on one that has failed. */
@@ -35,5 +36,5 @@ export async function diagnoseDocker(env: Env): Promise<readonly Finding[]> {
     await requireDevices(env);
     return "containers can use both kinds of device";
   });
-  return [engine, compose, mode, devices];
+  return [engine, compose, mode, devices, ...(await diagnoseAppArmor(env))];
 }

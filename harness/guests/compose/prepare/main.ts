@@ -11,14 +11,16 @@ import type { Launch, Manifest } from "../manifest/manifest.ts";
 import { loginOf } from "./login.ts";
 import { type HostedMember, readAsMember, readMember, resolveIn } from "./member.ts";
 import { planFilesOf } from "./plan-files.ts";
+import { problemsOfProfile } from "./signals.ts";
 import { problemsOfStart } from "./start-check.ts";
 
 function checkedMember(launch: Launch): HostedMember {
   try {
     const member = readMember(launch);
-    const problems = problemsOfStart(member, member.invocation, (path) =>
-      resolveIn(member.root, path),
-    );
+    const problems = [
+      ...problemsOfStart(member, member.invocation, (path) => resolveIn(member.root, path)),
+      ...problemsOfProfile(member.profile),
+    ];
     if (problems.length > 0) throw new Error(problems.join(". "));
     return member;
   } catch (cause: unknown) {
