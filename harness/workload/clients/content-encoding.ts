@@ -12,7 +12,7 @@ export function decoded(body: Buffer, encodings: string, maxBytes: number): Buff
 }
 
 function decode(bytes: Buffer, encoding: string, maxOutputLength: number): Buffer {
-  if (encoding === "identity") return bytes;
+  if (encoding === "identity" || encoding === "none") return bytes;
   if (encoding === "br") return brotliDecompressSync(bytes, { maxOutputLength });
   if (encoding === "zstd") return zstdDecompress(bytes, maxOutputLength);
   if (["gzip", "x-gzip", "deflate"].includes(encoding))
