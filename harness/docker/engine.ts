@@ -73,13 +73,30 @@ export async function readEnginePlatform(env: Env): Promise<string | undefined> 
 }
 
 /** Those of the engine's machine, which may be a VM. Undefined if the engine does not say. */
-export async function readEngineResources(env: Env): Promise<Resources | undefined> {
+export async function readEngineResources(env: Env): Promise<EngineResources | undefined> {
   const { stdout } = await attemptWith(env)(
-    ["docker", "info", "--format={{.NCPU}} {{.MemTotal}}"],
+    ["docker", "info", "--format={{.NCPU}} {{.MemTotal}} {{json .DefaultAddressPools}}"],
     {
       withinMs: WITHIN_MS.local,
     },
   );
   const [cores = 0, bytes = 0] = stdout.trim().split(" ").map(Number);
-  return cores > 0 && bytes > 0 ? { cores, memoryMiB: bytes / MIB } : undefined;
+  const subnets: number = subnetsIn(stdout);
+  return cores > 0 && bytes > 0 ? { cores, memoryMiB: bytes / MIB, subnets } : undefined;
+}
+
+export interface EngineResources extends Resources {
+  /** How many networks its address pools can hold. */
+  readonly subnets: number;
+}
+
+/** Of an engine that names no address pool. Its default bridge takes one more. */
+const DEFAULT_SUBNETS = 30;
+
+/** @param info has each pool as `{"Base":"10.0.0.0/16","Size":24}`. Those of IPv6 do not count. */
+function subnetsIn(info: string): number {
+  let subnets: number = 0;
+  for (const [, prefix, size] of info.matchAll(/"Base":"[\d.]+\/(\d+)","Size":(\d+)/g))
+    subnets += 2 ** (Number(size) - Number(prefix));
+  return subnets === 0 ? DEFAULT_SUBNETS : subnets;
 }

@@ -94,9 +94,7 @@ export class RunProject<Source extends Origin = Deployment> {
     const { isOk, stdout, all } = await this.attempt([...compose, ...place, ...args], { input });
     if (isOk) return stdout.trim();
     const lines = all.split("\n").filter((line) => !/^ *(Container|Network|Volume) /.test(line));
-    const hint = all.includes("overlaps")
-      ? "Stop the project that uses the same fixed subnet."
-      : "Check that `docker compose up` works with this file.";
+    const hint = hintOnCompose(all);
     const goal = args[0] === "build" ? "build the image" : "start the services";
     const message = `Compose could not ${goal}:${this.excerpt(lines.join("\n"), 8)}`;
     throw new HarnessError("COMPOSE_FAILED", message, { hint });
@@ -112,4 +110,12 @@ export class RunProject<Source extends Origin = Deployment> {
     this.#guard.stdin.end();
     return (await this.#left).split("\n").filter(Boolean);
   }
+}
+
+export function hintOnCompose(output: string): string {
+  if (/fully subnetted|available, non-overlapping IPv4 address pool/.test(output))
+    return "The engine has no subnet left. Lower --jobs, run `docker network prune`, or set default-address-pools in Docker's daemon.json.";
+  return output.includes("overlaps")
+    ? "Stop the project that uses the same fixed subnet."
+    : "Check that `docker compose up` works with this file.";
 }

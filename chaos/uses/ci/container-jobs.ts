@@ -2,7 +2,7 @@
  * Runs clusters in containers side by side. They cannot be pinned to CPUs, so they share the
  * engine's. A result that the neighbours may explain is repeated alone, and the repeat counts.
  */
-import { readEngineResources } from "../../../harness/docker/engine.ts";
+import { type EngineResources, readEngineResources } from "../../../harness/docker/engine.ts";
 import { conflictOfCopies } from "../../../harness/docker/file/side-by-side.ts";
 import { applicationOf } from "../../../harness/guests/compose/project/application.ts";
 import { chooseMembers, levelOf } from "../../../harness/guests/compose/read/members.ts";
@@ -23,11 +23,17 @@ const SHARE = {
   checkpointed: { cores: 4, memoryMiB: 6_144 },
 } as const;
 /** A cluster takes about six of the 30 subnets that an engine has by default. */
+const SUBNETS = 6;
+/** That leaves some of them to other projects. */
 const DEFAULT_MAX = 4;
+
+function clustersInPools({ subnets }: EngineResources): number {
+  return Math.max(1, Math.floor(subnets / SUBNETS));
+}
 
 /** How many clusters fit an engine: by default, and at most. */
 export function clustersThatFit(
-  engine: Resources,
+  engine: EngineResources,
   hasCheckpoints: boolean,
   machine: Resources = availableResources(),
 ): { readonly usual: number; readonly most: number } {
@@ -38,8 +44,8 @@ export function clustersThatFit(
   const cores = Math.min(engine.cores, machine.cores);
   const memoryMiB = Math.min(engine.memoryMiB, machine.memoryMiB);
   return {
-    usual: Math.min(DEFAULT_MAX, fitting(cores, memoryMiB)),
-    most: fitting(2 * engine.cores, engine.memoryMiB),
+    usual: Math.min(DEFAULT_MAX, clustersInPools(engine), fitting(cores, memoryMiB)),
+    most: Math.min(clustersInPools(engine), fitting(2 * engine.cores, engine.memoryMiB)),
   };
 }
 
@@ -70,6 +76,11 @@ export async function containerJobsFor(
   const { usual, most } = clustersThatFit(engine, hasCheckpoints);
   const count = Math.min(jobs ?? usual, runs);
   if (count <= most) return count;
+  if (most === clustersInPools(engine))
+    throw new UsageError(
+      `${count} clusters need about ${SUBNETS * count} networks, and the engine's address pools hold ${engine.subnets}`,
+      `Use --jobs ${most}, or set default-address-pools in Docker's daemon.json.`,
+    );
   const gibibytes = (engine.memoryMiB / 1_024).toFixed(1);
   throw new UsageError(
     `${count} clusters do not fit an engine with ${engine.cores} CPUs and ${gibibytes} GiB`,

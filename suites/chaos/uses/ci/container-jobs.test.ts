@@ -1,14 +1,17 @@
 /** How many clusters in containers run at once, and which of their results are repeated alone. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import { clustersThatFit } from "../../../../chaos/uses/ci/container-jobs.ts";
+import { clustersThatFit, containerJobsFor } from "../../../../chaos/uses/ci/container-jobs.ts";
 import type { Task } from "../../../../chaos/uses/ci/plan-batch.ts";
 import { runBatch } from "../../../../chaos/uses/ci/run-batch.ts";
 import type { Place } from "../../../../chaos/uses/ci/types.ts";
+import { hintOnCompose } from "../../../../harness/docker/project.ts";
 
 await t.test("the clusters fit the engine's cores and memory", (t) => {
-  const fit = (cores: number, gibibytes: number, hasCheckpoints = false) => {
-    const engine = { cores, memoryMiB: 1_024 * gibibytes };
+  const fit = (cores: number, gibibytes: number, hasCheckpoints = false, subnets = 30) => {
+    const engine = { cores, memoryMiB: 1_024 * gibibytes, subnets };
     return Object.values(clustersThatFit(engine, hasCheckpoints, engine));
   };
   t.same(fit(1, 1), [1, 1]);
@@ -16,10 +19,25 @@ await t.test("the clusters fit the engine's cores and memory", (t) => {
   t.same(fit(4, 16), [2, 4]);
   t.same(fit(4, 16, true), [1, 2], "a VM needs more");
   t.same(fit(16, 4), [2, 2], "memory limits both");
-  t.same(fit(64, 256), [4, 64], "by default they stay within the engine's subnets");
+  t.same(fit(64, 256), [4, 5], "they stay within the engine's subnets");
+  t.same(fit(64, 256, false, 4_096), [4, 64]);
+  t.same(fit(64, 256, false, 16), [2, 2]);
   const limited = { cores: 2, memoryMiB: 4_096 };
-  t.equal(clustersThatFit({ cores: 64, memoryMiB: 2 ** 18 }, false, limited).usual, 1);
+  t.equal(clustersThatFit({ cores: 64, memoryMiB: 2 ** 18, subnets: 30 }, false, limited).usual, 1);
   t.end();
+});
+
+await t.test("too many jobs for the address pools are refused with that cause", async (t) => {
+  const folder: string = t.testdir();
+  const jobsWith = (pools: string): Promise<number> => {
+    const docker = `#!/bin/sh\necho '8 34359738368 ${pools}'\n`;
+    writeFileSync(join(folder, "docker"), docker, { mode: 0o755 });
+    return containerJobsFor([], { jobs: 8, runs: 8 }, { env: { PATH: folder } });
+  };
+  await t.rejects(jobsWith("null"), { message: /address pools hold 30/, hint: /--jobs 5/ });
+  t.equal(await jobsWith('[{"Base":"10.0.0.0/16","Size":24}]'), 8);
+  t.match(hintOnCompose("all predefined address pools have been fully subnetted"), /--jobs/);
+  t.match(hintOnCompose("no such image"), /docker compose up/);
 });
 
 const PASS = { verdict: "pass", checks: [] };
