@@ -22,7 +22,7 @@ export interface LastCopyCase {
   readonly title: string;
   readonly steps: readonly object[];
   readonly fields?: object;
-  check(t: Test, outcome: Outcome): void;
+  readonly check: (t: Test, outcome: Outcome) => void;
 }
 
 export async function runCase(

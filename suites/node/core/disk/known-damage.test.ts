@@ -26,10 +26,10 @@ const mark = (set: number[], clear: number[] = []): DiskOp => {
 
 /** A file that grows. Blocks 1 and 2 are written in a round each, and their intent bit is set. */
 function writtenFile() {
-  const { bytes, read } = memoryDisk();
+  const { bytes } = memoryDisk();
   const file = {
     size: 0,
-    read,
+    read: (offset: number, length: number): Uint8Array => bytes.slice(offset, offset + length),
     write(offset: number, part: Uint8Array): void {
       bytes.set(part, offset);
       file.extend(offset + part.length);
