@@ -66,7 +66,7 @@ await t.test("each known store gets a COUNT, so only the write is left to fill i
     seed: { image: "postgres:18", command: ["psql", "-f", "seed.sql"] },
   };
   const { steps } = await init(cwd, { ...STACK, ...others });
-  t.match(steps.join(), /: a request that stores something\.$/);
+  t.match(steps.join(), /: a request that stores data\.$/);
   const text = readFileSync(join(cwd, "requests.http"), "utf8");
   const filled = text.replace(/\{\{FILL_IN_(WRITE_PATH|FIELD)\}\}/g, "orders");
   const { reads, notes } = parseRequestFile(filled, "/requests.http", {});

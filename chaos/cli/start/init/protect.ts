@@ -104,8 +104,8 @@ export async function protectCommand(
     notes: [
       ...leadOf(cluster, state === "created"),
       ...(await notesOnSurroundings(service, env, variables, fitsOn(shell.outScreen, isVerbose))),
-      ...starter.notes,
       ...warningsOn(service),
+      ...starter.notes,
       ...starter.advice,
       ...notesOnUnusedSettings(service),
     ],

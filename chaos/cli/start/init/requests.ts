@@ -105,7 +105,7 @@ export function stepsFor(
   if (!text.includes("{{FILL_IN_")) return stepsForOwnFile(text, path, counted, env);
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),
-    "a request that stores something",
+    "a request that stores data",
     ...(counted.length === 0 ? ["one that reads it back"] : []),
   ];
   return [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join(", and ")}.`];
