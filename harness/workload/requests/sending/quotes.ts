@@ -44,6 +44,12 @@ export function lineOf({ method, url }: Request, reader: Reader): string {
   return clipped(cleaned(`${method} ${texts.join("").replace(/\/\/[^/]*@/, "//")}`, reader));
 }
 
+/** The value of an option or a variable in a script. A quoted one may have further ones inside. */
+const OPTION_VALUE =
+  /(?:(?<=\s)(?:-\w\s*|--[\w-]+[=\s])|\w=)(?="([^"]{4,})"|'([^']{4,})'|([^\s"';|&()<>]{4,}))/g;
+/** A field as `psql -x` prints it. */
+const PRINTED_FIELD = /(?<=^([\w.-]+) +\| ).+/gm;
+
 /**
  * The body of the reply. A command's output counts only if it has failed, and then lacks the values
  * of the command's options and variables.
@@ -51,12 +57,10 @@ export function lineOf({ method, url }: Request, reader: Reader): string {
 export function outputOf({ request: { command }, reply }: Exchange): string {
   const { body = "", exitStatus } = reply ?? {};
   if (command?.kind !== "exec") return body;
-  const values = [
-    ...command.script.matchAll(/(?:\s-\w\s*|\s--[\w-]+[=\s]|\w=)["']?([^\s"']{4,})/g),
-  ];
-  return exitStatus
-    ? values.reduce((text, [, value = ""]) => text.replaceAll(value, HIDDEN), body)
-    : "";
+  if (!exitStatus) return "";
+  return [...command.script.matchAll(OPTION_VALUE)]
+    .reduce((text, [, ...value]) => text.replaceAll(value.join(""), HIDDEN), body)
+    .replace(PRINTED_FIELD, (value, name: string) => (isSecretName(name) ? HIDDEN : value));
 }
 
 /**
