@@ -4,7 +4,7 @@
  */
 import type { ReadAnswer, ReadDescription, Sighting } from "../../record/request-details.ts";
 import type { Operation } from "../shared/operations.ts";
-import { isServed, showsWrite } from "./answers.ts";
+import { isNotFound, isServed, showsWrite } from "./answers.ts";
 
 /** Gives each read of such a value its answer for each write. */
 export function withOverwrites(
@@ -28,6 +28,8 @@ export function withOverwrites(
     /** For each write that was shown before its acknowledgement: the place of the last one then. */
     const seenAt = new Map<string, number>();
     for (const [round, { last, shown, answer }] of read.sightings?.entries() ?? []) {
+      // A proxy may reply with 404 during a start, so only the last failure for a write counts.
+      if (!isServed(answer) && read.sightings?.[round + 1]?.last === last) continue;
       const place = places.get(last) ?? 0;
       const isOpen = (id: string | null): id is string =>
         id !== null && (places.get(id) ?? Number.POSITIVE_INFINITY) > place;
@@ -36,10 +38,10 @@ export function withOverwrites(
       const isOfLoad = Number(shown) >= Number(acknowledged[0]?.id);
       const shownAt = isOfLoad ? (seenAt.get(shown ?? "") ?? -1) : -1;
       const newest = Math.max(shownAt, isOpen(shown) ? -1 : (places.get(shown ?? "") ?? -1));
-      const isCurrent = newest >= lastNew(place) || !isServed(answer);
+      const isCurrent = newest >= lastNew(place) || !(isServed(answer) || isNotFound(answer));
       const gone = { ...answer, values: [] };
       const earlier = answers[last];
-      if (earlier === undefined || !isServed(earlier) || showsWrite(earlier, read))
+      if (earlier === undefined || showsWrite(earlier, read))
         for (const { id } of acknowledged.slice(isCurrent ? place : newest + 1, place + 1))
           answers[id] = isCurrent ? answer : gone;
       // If one read shows a write without an acknowledgement, all must.

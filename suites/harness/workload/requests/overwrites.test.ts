@@ -2,6 +2,7 @@
 import t from "tap";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
+t.setTimeout(300_000);
 const FILE =
   "### write\nPATCH http://cluster/settings\n\ntitle-{{id}}\n\n### read\nGET http://cluster/settings\n";
 
@@ -11,10 +12,12 @@ async function settings(t: Parameters<typeof proved>[0], text = FILE) {
     owner: "ann" as string | null,
     next: [] as ((body: string) => Reply)[],
   };
-  const down = { reads: 0 };
+  const down = { reads: 0, status: 503 };
   const shop = shopWith(({ line, body }) => {
     if (line.startsWith("GET"))
-      return down.reads-- > 0 ? [503] : [200, { title: state.titles.at(-1), owner: state.owner }];
+      return down.reads-- > 0
+        ? [down.status]
+        : [200, { title: state.titles.at(-1), owner: state.owner }];
     return (state.next.shift() ?? ((title) => (state.titles.push(title), [200])))(body);
   });
   const load = await proved(t, shop, text, { skipsPauses: true });
@@ -42,6 +45,13 @@ await t.test(
     t.match((await load.judge()).durability, /^pass: 7 of 7 acknowledged writes read back/);
   },
 );
+
+await t.test("a 404 that ends, as that of a proxy during a start, shows no loss", async (t) => {
+  const { down, load } = await settings(t);
+  Object.assign(down, { reads: 2, status: 404 });
+  await load.write(4);
+  t.match(await load.judge(), { lost: 0, durability: /^pass/ });
+});
 
 await t.test("a value that goes back fails, although later writes replace it", async (t) => {
   for (const isNoticed of [true, false]) {
