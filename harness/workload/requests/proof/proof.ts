@@ -14,7 +14,7 @@ import {
 import { HarnessError } from "../../../support/errors.ts";
 import { idsIn, nextId } from "../ids.ts";
 import { Readings } from "../read-back/readings.ts";
-import { lacking } from "../sending/application.ts";
+import { type Application, lacking } from "../sending/application.ts";
 import { awaitShown, drain, type Wait } from "../sending/drain.ts";
 import type { Exchange } from "../sending/exchange.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
@@ -41,6 +41,7 @@ const SUGGESTED_MAX = 3;
 /** @throws HarnessError as `firstWrite` does */
 export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
   const { application } = reader;
+  application.ledger.isProving = application.file.reads.length > 0;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
   const first = await firstWriteToCluster(reader, readyMs, onProgress);
@@ -86,12 +87,19 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   requirePurpose(reader, comparisons);
   await requireSafeRetries({ reader, inquiries: all.filter(isTracing) });
   learnTurns(application, comparisons, steps.writeMs);
-  // The other writes so far are checked too, if they look like those of the two rounds.
-  const rest = [...application.ledger.writes.values()]
-    .filter(({ progress }) => progress.acknowledged === application.file.writes.length)
-    .map(({ progress: _progress, ...whole }) => whole);
-  application.provenWrites = [...rest, ...application.provenWrites];
+  addOtherWrites(application);
   for (const line of describePurposes(comparisons, application)) onProgress?.(line);
+}
+
+/** The proof's other writes are checked too, if they look like those of its two rounds. */
+function addOtherWrites(application: Application): void {
+  const { ledger, file, lessons } = application;
+  const others = [...ledger.writes.values()]
+    .filter(({ progress }) => progress.acknowledged === file.writes.length)
+    .map(({ progress: _progress, ...whole }) => whole);
+  application.provenWrites = [...others, ...application.provenWrites];
+  ledger.isProving = false;
+  if (lessons.totals === undefined) ledger.writes.clear();
 }
 
 /**

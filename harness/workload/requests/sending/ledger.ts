@@ -11,6 +11,8 @@ export class Ledger {
   readonly requests = new Map<string, readonly [succeeded: number, sent: number]>();
   /** How many requests of writes may have reached the application. */
   sent = 0;
+  /** Without totals, only the writes of the proof are noted, since a load may run for days. */
+  isProving = false;
   readonly #file: RequestFile;
 
   constructor(file: RequestFile) {
@@ -20,8 +22,8 @@ export class Ledger {
   /** @param isTrusted its reply can acknowledge a write */
   note({ request, id, values, picked, reply, failure }: Exchange, isTrusted: boolean): void {
     const { writes, reads } = this.#file;
-    // Without totals, a load may run for days.
-    if (!reads.some(({ totals }) => totals) || (!reply && failure?.kind === "fail")) return;
+    const isNoted = this.isProving || reads.some(({ totals }) => totals);
+    if (!isNoted || (!reply && failure?.kind === "fail")) return;
     const read = reads.find((it) => it === request && it.by !== "rows");
     if (read !== undefined) this.noteRequest(read.totals ? "totals" : read.name, failure === null);
     const stage = writes.indexOf(request) + 1;
