@@ -17,7 +17,6 @@ function messageFor(readCount: number, text: string): string {
       name: `read-${index}`,
       finding: "absent",
       isWhole: false,
-      usualReply: text,
     })),
     remedy: "Sync the file.",
     allow: { line: "# @allow loss 5s", above: ["the write"] },

@@ -5,16 +5,16 @@
 import t from "tap";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
 import { sampled } from "../../support/size.ts";
-import { type Order, Orders } from "../workload/requests/orders.ts";
+import { type Order, Orders, orderFile } from "../workload/requests/orders.ts";
 import type { Reply } from "../workload/requests/shop.ts";
 
 t.setTimeout(HUNG_AFTER_MS);
 
 const CRASHES: Record<string, readonly ["whole" | "part" | "copy", (order: Order) => unknown]> = {
   nothing: ["whole", () => undefined],
-  "a second attempt": ["whole", (it) => Object.assign(it, { attempts: 2 })],
-  "a new event": ["whole", (it) => it.events.push("recovered")],
-  "a repeated event": ["whole", (it) => it.events.push("queued")],
+  "a second attempt": ["part", (it) => Object.assign(it, { attempts: 2 })],
+  "a new event": ["copy", (it) => it.events.push("recovered")],
+  "a repeated event": ["copy", (it) => it.events.push("queued")],
   "no lines": ["part", (it) => it.lines.splice(0)],
   "one line less": ["part", (it) => it.lines.pop()],
   "an emptied note": ["part", (it) => Object.assign(it, { note: "" })],
@@ -32,16 +32,18 @@ const styles = [false, true].flatMap((isHtml) =>
 
 for (const style of sampled(styles, 1)) {
   await t.test(JSON.stringify(style), async (t) => {
-    const shop = Object.assign(new Orders(), style);
-    const first = await shop.load(t);
-    first.pass(4_000);
+    // Slow work may not take the id from a reply, as it does with this link.
+    const link = style.isHtml ? "/div/x-cancel" : "$.cancel";
+    const file = orderFile(style.stageMs > 0 ? `# @ignore ${link}` : "");
     const wrong: string[] = [];
     for (const [index, [name, [truth, crash]]] of Object.entries(CRASHES).entries()) {
       for (const ending of sampled(
         [...ENDINGS.slice(index % 3), ...ENDINGS.slice(0, index % 3)],
         1,
       )) {
-        const load = await first.nextRun();
+        const shop = Object.assign(new Orders(), style);
+        const load = await shop.load(t, file, 8_000);
+        load.pass(4_000);
         await load.write(style.varies ? 11 : 2);
         // An order without a note cannot lose it.
         while (shop.stored.size % 11 === 10) await load.write(1);

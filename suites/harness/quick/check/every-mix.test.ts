@@ -53,7 +53,7 @@ class Books extends Shop {
     if (method === "POST") return this.#write(body);
     if (table === "orders") return this.known.has(key ?? "") ? [200, { key }] : [404];
     const rowsOf = (id: string) =>
-      (this.rows.get(id) ?? []).filter((at) => at <= this.skippedMs).map(() => ({ id }));
+      (this.rows.get(id) ?? []).flatMap((at, part) => (at <= this.skippedMs ? { id, part } : []));
     const rows = key === undefined ? [...this.rows.keys()].flatMap(rowsOf) : rowsOf(key);
     if (table === "rows") return [200, rows];
     return rows.length === 0 ? [404] : [200, { rows: rows.length }];
@@ -108,8 +108,8 @@ async function mismatches(books: Books, kind: keyof typeof READS, endings: reado
   const { nextRun } = await proved(t, books, file, { drainMs: 4_000, skipsPauses: true, onSkip });
   // A run lasts longer than its worker takes.
   books.skippedMs += books.workerMs;
-  // The listing stays short, but keeps the first writes of the proof.
-  const proven = [...books.rows.keys()].slice(0, 12);
+  // The listing stays short, but keeps the writes of the proof.
+  const proven = [...books.rows.keys()];
   const wrong: string[] = [];
   for (const ending of endings) {
     for (const state of statesOf(books.size)) {

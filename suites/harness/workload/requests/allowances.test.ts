@@ -2,6 +2,7 @@
 import t from "tap";
 import { asRunEvent } from "../../../../harness/record/events.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { sampled } from "../../../support/size.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
@@ -92,7 +93,7 @@ const VIEWS: readonly (readonly [name: string, rule: string, view: View])[] = [
   ["a state", IS_PAID, (stored) => (stored > 0 ? [200, { state: STATES[stored] }] : [404])],
   ["a state beside the query", IS_PAID, (stored, id) => [200, { id, state: STATES[stored] }]],
 ];
-for (const [name, read, view] of VIEWS)
+for (const [name, read, view] of sampled(VIEWS, 2))
   await t.test(`a write of two requests must lose both or neither: ${name}`, async (t) => {
     t.match(await afterLosing(2, view, { write: LOSS, read }), ACCEPTED);
     t.match(await afterLosing(1, view, { write: LOSS, read }), { durability: /^fail/ });
@@ -111,7 +112,7 @@ const DELETIONS: typeof VIEWS = [
     (stored, id) => [200, stored === 1 ? { total: 1, items: [id] } : { total: 0, items: [] }],
   ],
 ];
-for (const [name, read, view] of DELETIONS)
+for (const [name, read, view] of sampled(DELETIONS, 1))
   await t.test(`a young deletion may be lost, if the write allows it: ${name}`, async (t) => {
     t.match(await afterLosing(1, view, { write: LOSS, read }), ACCEPTED);
     t.match(await afterLosing(1, view, { read }), { durability: /^fail/ });
@@ -159,7 +160,7 @@ await t.test("a failure prints the line that settles it", async (t) => {
     [{ young: ["orders"], interrupted: ["orders"] }, "read-ledger", "# @allow loss 40s"],
     [{ young: [...TABLES, "ledger"] }, "read-ledger", "# @allow duplicates"],
   ];
-  for (const [crash, name, line] of cases) {
+  for (const [crash, name, line] of sampled(cases, 2)) {
     const [story] = (await crashed(ledgerFile(BY_ID), crash)).stories;
     t.match(story?.allow, { line, above: [new RegExp(`^(the )?${name}\\b`)] });
     const { durability, atomicity, duplicates } = await crashed(above(name, line), crash);

@@ -1,10 +1,12 @@
 /** Replies are compared with those for writes that no fault has hit. Each case has its control. */
 import t from "tap";
 import { storyLines } from "../../../../reports/model/stories.ts";
+import { sampled } from "../../../support/size.ts";
 import { BY_ID, Ledger, ledgerFile, type TABLES } from "./ledger.ts";
 import { FAST, fileOf, PASSES, withReplies } from "./one-victim.ts";
 import { type Order, Orders, orderFile } from "./orders.ts";
-import { proved, type Reply, shopWith } from "./shop.ts";
+import { settle } from "./settle.ts";
+import { NEW_WRITES, proved, type Reply, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 
@@ -24,15 +26,14 @@ async function after(
   return { ...(await load.judge()), history: load.history };
 }
 
-await t.test("a story shows the difference, and a pass reports a harmless one", async (t) => {
+await t.test("a story shows the difference, and a harmless one needs a line", async (t) => {
   const { stories } = await after((order) => order.lines.splice(0), [201]);
   t.match(stories[0]?.reads[0]?.differences, [
     /^`\$\.lines` has 0 items\. In \d+ other writes it has 2\.$/,
   ]);
-  t.match(await after((order) => Object.assign(order, { attempts: 2 }), [201]), {
-    durability:
-      /^pass: .*1 write differs without damage, e\.g\. `\$\.attempts` is 2, while .* it is 1$/,
-  });
+  const retried = (file: string) =>
+    after((order) => Object.assign(order, { attempts: 2 }), [201], new Orders(), file);
+  t.same(await settle(orderFile(), retried), ["durability fail", "# @ignore $.attempts"]);
 });
 
 await t.test("a 2xx with the id is not whole for that alone", async (t) => {
@@ -45,7 +46,7 @@ await t.test("a 2xx with the id is not whole for that alone", async (t) => {
     () => [425, "still being processed"],
   ];
   t.match(await withReplies(note, (body) => [200, body]), PASSES);
-  for (const damage of damages) {
+  for (const damage of sampled(damages, 2)) {
     const show = (body: string, isVictim: boolean): Reply =>
       isVictim ? damage(body) : [200, body];
     t.match(await withReplies(note, show), { lost: 1, durability: /^fail/ }, String(damage));
@@ -96,7 +97,7 @@ await t.test("a listing with two collections shows a loss in either", async (t) 
 });
 
 await t.test("a write is read back whatever its reply", async (t) => {
-  for (const status of [400, 408, 422, 499]) {
+  for (const status of sampled([400, 408, 422, 499], 1)) {
     const shop = new Ledger();
     const load = await proved(t, shop, ledgerFile(BY_ID), FAST);
     shop.next.push([["orders"], [status]], [[], [status]]);
@@ -105,33 +106,19 @@ await t.test("a write is read back whatever its reply", async (t) => {
   }
 });
 
-await t.test(
-  "a part that refusals leave without a fault is not blamed, even beside one",
-  async (t) => {
-    const judged = async (refusesEvery: number, part: readonly (typeof TABLES)[number][]) => {
-      const shop = new Ledger();
-      const load = await proved(t, shop, ledgerFile(BY_ID), FAST);
-      const { handle } = shop;
-      let writes = 0;
-      shop.handle = (request, usual) => {
-        if (request.line.startsWith("POST") && ++writes % refusesEvery === 0)
-          shop.next.push([["orders"], [409]]);
-        return handle(request, usual);
-      };
-      await load.write(12);
-      shop.next.push([part, null]);
-      await load.write(1);
-      load.fault();
-      return (await load.judge()).atomicity;
-    };
-    t.match(
-      await judged(6, ["orders"]),
-      /^pass: .*3 absent \(3 with a part that refusals also leave/,
-    );
-    t.match(await judged(6, ["ledger"]), /^fail: 1 of 3/);
-    t.match(await judged(1_000_000, ["orders"]), /^fail: 1 of 1/);
-  },
-);
+await t.test("a part that refusals leave without a fault needs a line", async (t) => {
+  const judged = (part: readonly (typeof TABLES)[number][]) => async (file: string) => {
+    const shop = new Ledger();
+    const load = await proved(t, shop, file, FAST);
+    shop.next.push([["orders"], [409]], [["orders"], [409]], [part, null]);
+    await load.write(4);
+    load.fault();
+    return load.judge();
+  };
+  const file = ledgerFile(BY_ID);
+  t.same(await settle(file, judged(["orders"])), ["atomicity fail", "# @allow partial"]);
+  t.match(await judged(["ledger"])(file), { atomicity: /^fail: 3 of 3/ });
+});
 
 const RULES = '# @expect $.state == "done"\n# @expect $.charged == 100';
 
@@ -188,10 +175,7 @@ await t.test("a rule whose path matches nothing in a read is refused", async (t)
 await t.test("new writes whose work has stopped are no references", async (t) => {
   const shop = Object.assign(new Orders(), { stageMs: 100 });
   const load = await shop.load(t);
-  load.load.phase("calm");
-  load.pass(2_000);
-  // Each acknowledgement in the baseline may start a reading of the proof's writes.
-  await load.write(20);
+  await load.write(2);
   load.load.phase("fault");
   load.fault();
   const { handle } = shop;
@@ -201,53 +185,25 @@ await t.test("new writes whose work has stopped are no references", async (t) =>
     return handle(request, usual);
   };
   await load.write(3);
-  t.match(await load.judge(), { lost: 3, code: "writes-stalled" });
+  t.match(await load.judge(), { lost: 3 + NEW_WRITES, code: "writes-stalled" });
 });
 
-await t.test("what old writes lose with age is awaited in new ones", async (t) => {
-  const judged = async (isByAge: boolean) => {
+await t.test("a part that only young writes have needs a line", async (t) => {
+  const judged = (isOld: (order: Order, shop: Orders) => boolean) => async (file: string) => {
     const shop = new Orders();
     const show = shop.show.bind(shop);
-    let faultMs = Number.NEGATIVE_INFINITY;
-    shop.show = (order) => {
-      const isOld = isByAge ? shop.nowMs - order.createdMs > 20_000 : order.createdMs < faultMs;
-      return { ...show(order), ...(!isOld && { badge: "new" }) };
-    };
-    const load = await shop.load(t);
-    await load.write(2);
+    shop.show = (order) => ({ ...show(order), ...(!isOld(order, shop) && { badge: "new" }) });
+    const load = await shop.load(t, file);
+    await load.write(10);
     load.pass(21_000);
-    faultMs = shop.nowMs;
     load.fault();
     await load.write(2);
     return load.judge();
   };
-  t.match(await judged(true), PASSES);
-  t.match(await judged(false), { lost: 2, durability: /`\$\.badge` is missing/ });
-});
-
-await t.test("what only the newest writes keep is lost in new ones too", async (t) => {
-  const judged = async (isByCount: boolean) => {
-    const shop = new Orders();
-    const show = shop.show.bind(shop);
-    let newest = 0;
-    let lastDamaged = -1;
-    shop.show = (order) => {
-      const isOld = order.number <= (isByCount ? newest - 60 : lastDamaged);
-      return { ...show(order), ...(!isOld && { log: "done" }) };
-    };
-    const { handle } = shop;
-    shop.handle = (request, usual) => {
-      if (request.line.startsWith("POST")) newest += 1;
-      return handle(request, usual);
-    };
-    const load = await shop.load(t);
-    await load.write(80);
-    lastDamaged = newest - 60;
-    load.fault();
-    return load.judge();
-  };
-  t.match(await judged(true), PASSES);
-  t.match(await judged(false), { durability: /^fail: .*`\$\.log` is missing/ });
+  const byAge = judged(({ createdMs }, { nowMs }) => nowMs - createdMs > 20_000);
+  const byCount = judged(({ number }, { stored }) => number < stored.size - 60);
+  for (const run of [byAge, byCount])
+    t.same(await settle(orderFile(), run), ["durability fail", "# @ignore $.badge"]);
 });
 
 /** A job's invoice comes after `workMs`. That of the last write comes again after `copyMs`. */

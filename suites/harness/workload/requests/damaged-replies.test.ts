@@ -14,6 +14,7 @@ async function damaged(
   usual: (id: string) => Reply,
   damage: (replies: Map<string, Reply>, ids: string[], nowMs: () => number) => void,
   isOpen = false,
+  probePeriodMs = 20,
 ) {
   const replies = new Map<string, Reply>();
   const shop = shopWith(({ line, body }) => {
@@ -23,7 +24,7 @@ async function damaged(
   });
   // The proof's writes are then older at its end than a new write at its first reading.
   const extraMs = () => 100 * shop.seen.length;
-  const load = await proved(t, shop, WRITE + read(rule), { ...FAST, extraMs });
+  const load = await proved(t, shop, WRITE + read(rule), { ...FAST, extraMs, probePeriodMs });
   await load.write(2);
   const { handle } = shop;
   shop.handle = (request, reply) => (handle(request, reply) && isOpen ? null : [201]);
@@ -92,7 +93,7 @@ await t.test("if a fault doubles old and new writes alike, the run does not pass
       replies.get = (id): Reply | undefined => (replies.has(id) ? [200, [id, id]] : undefined);
     },
   );
-  t.match(checks, { duplicates: /^fail: 3 of 3/ });
+  t.match(checks, { duplicates: /^fail: (\d+) of \1 writes/ });
 });
 
 await t.test("a reply of 10 MB can be quoted", async (t) => {
@@ -100,7 +101,10 @@ await t.test("a reply of 10 MB can be quoted", async (t) => {
   const checks = await damaged(
     undefined,
     (id) => [200, { data, id }],
-    (replies, [id = ""]) => replies.delete(id),
+    (replies, [id = ""]) => replies.set(id, [200, { data, id, a: 1 }]),
+    false,
+    // The proof then sends few writes.
+    1_000,
   );
-  t.match(checks, { lost: 1, stories: [{ reads: [{ usualReply: /^200 …x+","id":"\d+"\}$/ }] }] });
+  t.match(checks, { lost: 1, stories: [{ reads: [{ reply: /^200 …x+","id":"\d+","a":1\}$/ }] }] });
 });

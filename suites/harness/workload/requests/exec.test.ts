@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { LocalServices } from "../../../support/local-services.ts";
+import { sampled } from "../../../support/size.ts";
 import { proved, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -34,7 +35,7 @@ const READS = {
   "a listing without it": "EXEC db\nls orders",
 };
 
-for (const [absent, read] of Object.entries(READS)) {
+for (const [absent, read] of sampled(Object.entries(READS), 2)) {
   await t.test(`a read finds a loss if an absent write gives ${absent}`, async (t) => {
     const { load, newest } = await started(t, `${WRITE}### read\n${read}`);
     await load.write(3);

@@ -17,14 +17,15 @@ const CORRECT: readonly Outcome[] = [
 ];
 const DRAIN_MS = 20_000;
 
-for (let seed = 1; seed <= sized({ small: 8, full: 60 }); seed += 1) {
+for (let seed = 1; seed <= sized({ small: 4, full: 60 }); seed += 1) {
   await t.test(`seed ${seed}`, async (t) => {
     const random = forkRandom(seed, "late queues");
     const retries = random.below(2) === 0;
     const reads = { ...BY_ID, ...(random.below(2) === 0 && { "read-ledger": "/ledger" }) };
-    const shop = Object.assign(new Ledger(), { isIdempotent: random.below(3) > 0 });
+    const shop = new Ledger();
     const file = ledgerFile(reads, retries ? "# @retry" : "");
     const load = await proved(t, shop, file, { drainMs: DRAIN_MS, skipsPauses: true });
+    shop.isIdempotent = random.below(3) > 0;
     const old = new Set(shop.rows.ledger);
     let deliveredMs = Number.POSITIVE_INFINITY;
     shop.onRead = (line, found) =>

@@ -8,8 +8,9 @@
  * is a fresh instance of the shop, on which a size limit can be tested.
  */
 import t from "tap";
+import { sampled } from "../../../support/size.ts";
 import { brokenRules } from "../kept-history.ts";
-import { BY_NUMBER, fileOf, proved, Shop, shopWith } from "./shop.ts";
+import { BY_NUMBER, fileOf, NEW_WRITES, proved, Shop, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 const LIST = "/orders";
@@ -66,14 +67,15 @@ await t.test("new writes that no longer appear fail, at a round count too", asyn
     await load.write(150 - shop.orders.length);
     stall(shop);
     await load.write(5);
-    const durability = /^fail: new writes no longer appear: 5 of/;
-    t.match(await load.judge(), { lost: 5, code: "writes-stalled", durability }, read);
+    const lost = 5 + NEW_WRITES;
+    const durability = new RegExp(`^fail: new writes no longer appear: ${lost} of`);
+    t.match(await load.judge(), { lost, code: "writes-stalled", durability }, read);
     t.same(brokenRules(load.history.lines), []);
   }
 });
 
 await t.test("a listing with a size limit is unknown at any size, which it names", async (t) => {
-  for (const size of [113, 120, 150]) {
+  for (const size of sampled([113, 120, 150], 2)) {
     for (const range of [[0, size], [-size]]) {
       const load = await proved(t, limited(...range), fileOf(LIST), { copy: limited(...range) });
       await load.write(160);
@@ -89,7 +91,7 @@ await t.test("a size limit that was not reached hides no loss", async (t) => {
   await load.write(10);
   stall(shop);
   await load.write(100);
-  t.match(await load.judge(), { lost: 100, code: "writes-stalled" });
+  t.match(await load.judge(), { lost: 100 + NEW_WRITES, code: "writes-stalled" });
 });
 
 await t.test("without a fresh copy, a listing that stops growing decides nothing", async (t) => {

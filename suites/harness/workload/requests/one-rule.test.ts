@@ -159,7 +159,7 @@ await t.test("an index that the first write creates does not hide that echo", as
   const { atomicity, durability } = await load.judge();
   t.match([atomicity, durability], [/^pass/, /^pass/]);
   const described = readsOf(operationsOf(load.history.lines));
-  t.match(described, [{ proof: { unwritten: [{ status: 200 }, { status: 200 }] } }]);
+  t.match(described, [{ proof: { stages: [[{ status: 200 }, { status: 200 }]] } }]);
 });
 
 await t.test("a deletion must last, and a write that was cut before it is no fault", async (t) => {
@@ -190,7 +190,11 @@ await t.test("a deletion must last, and a write that was cut before it is no fau
   const wiped = await control.nextRun();
   await wiped.write(2);
   keys.clear();
-  t.match(await wiped.judge(), { durability: /^unknown: .*replies the same/ });
+  t.match(
+    await wiped.judge(),
+    { durability: /^fail: .*replies the same/ },
+    "the cut ones are lost",
+  );
 
   for (const wrong of [
     `### write\n${deletion}${check}`,
@@ -314,7 +318,7 @@ await t.test("a count that varies without a fault is not blamed on one", async (
   t.match(await judged((nth) => 1 + (nth % 2)), { durability: /^pass/, duplicates: /^pass/ });
   const rarely = await judged((nth) => (nth % 7 === 6 ? 2 : 1));
   t.match(rarely, { durability: /^pass/, duplicates: /^pass/ });
-  t.match(await judged((nth) => (nth < 10 ? 1 : 2)), { duplicates: /^fail/ }, "from then on");
+  t.match(await judged((nth) => (nth < 65 ? 1 : 2)), { duplicates: /^fail/ }, "from then on");
 });
 
 await t.test(

@@ -30,7 +30,7 @@ await t.test("a write that is rolled back during the wait is absent", async (t) 
 await t.test("a listing with two rows for each write shows one too few or too many", async (t) => {
   const both = [...TABLES, "ledger"] as const;
   const checksOf = async (outcomes: readonly Outcome[], directive = "") => {
-    const shop = Object.assign(new Ledger(), { isIdempotent: false });
+    const shop = new Ledger();
     const usual = shop.handle;
     shop.handle = (request, reply) => {
       if (request.line.startsWith("POST") && shop.next.length === 0) shop.next.push([both, [201]]);
@@ -38,6 +38,7 @@ await t.test("a listing with two rows for each write shows one too few or too ma
     };
     const reads = { read: BY_ID.read, "read-ledger": "/ledger" };
     const load = await proved(t, shop, ledgerFile(reads, directive));
+    shop.isIdempotent = false;
     await load.write(1);
     shop.next.push(...outcomes);
     await load.write(1);
@@ -124,18 +125,20 @@ await t.test("a read by an earlier step's reply shows a doubled last step", asyn
   const duplicatesOf = async (isIdempotent: boolean) => {
     const orders: { id: string; payments: string[] }[] = [];
     let drops = 0;
+    let hasKeys = true;
     const shop = shopWith(({ line, body }) => {
       const [, what, key] = line.split(/ ?\//);
       if (what === "create") return [201, { key: orders.push({ id: body, payments: [] }) - 1 }];
       const { id = "", payments = [] } = orders[Number(key)] ?? {};
       if (what === "payments") return [200, payments];
-      if (!isIdempotent || payments.length === 0) payments.push(id);
+      if (!hasKeys || payments.length === 0) payments.push(id);
       drops -= 1;
       return drops === 0 ? null : [201];
     });
     const load = await proved(t, shop, text);
     await load.write(1);
     drops = 1;
+    hasKeys = isIdempotent;
     await load.write(1);
     return (await load.judge()).duplicates;
   };

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { troublesOf } from "./settle.ts";
 import { proved, type Reply, Shop } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -12,7 +13,9 @@ class Tables extends Shop {
   readonly rows = new Map<string, unknown[]>();
   readonly keys = new Set<unknown>();
   readonly titles: string[] = [];
-  orphans = 0;
+  readonly orphans: string[] = [];
+  /** A crash ends the sessions, and changes the other two. */
+  hasCrashed = false;
   lastId = "";
   dropsReply = false;
 
@@ -41,20 +44,40 @@ class Tables extends Shop {
   readonly services = {
     run: async ({ argv }: { argv: readonly string[] }) => {
       const drift = this.#count("orders") - this.#count("ledger");
-      const rows = JSON.stringify(["db", null, "photos", this.#count("photos")]);
+      const lines = Object.entries(this.#tables()).flatMap(([name, rows]) => [
+        ["db", null, name, 0, {}],
+        ...rows.map((row) => ["db", null, name, row]),
+      ]);
+      const text = lines.map((line) => JSON.stringify(line)).join("\n");
       const stdout = Buffer.from(
-        argv.join().includes("NOT IN (SELECT order_id") ? `${drift}\n` : rows,
+        argv.join().includes("NOT IN (SELECT order_id") ? `${drift}` : text,
       );
       return { status: 0, stdout, stderr: "" };
     },
     inspect: async () => {
-      const listing = "photo\u00001\0x\0".repeat(this.#count("photos") + this.orphans);
+      const listing = [...this.#ids("photos"), ...this.orphans]
+        .map((id) => `${id}\u00001\0x\0`)
+        .join("");
       return { kind: "folder", bytes: Buffer.from(listing) } as const;
     },
   };
 
+  #tables(): Record<string, object[]> {
+    const orders = this.#ids("orders").map((id) => ({ id }));
+    return {
+      photos: this.#ids("photos").map((id) => ({ id })),
+      orders: orders.map((order) => ({ ...order, views: Number(this.hasCrashed) })),
+      sessions: orders.slice(this.hasCrashed ? 10 : 0),
+      attempts: [...orders, ...orders.slice(0, Number(this.hasCrashed))],
+    };
+  }
+
+  #ids(table: string): string[] {
+    return [...this.rows.keys()].flatMap((path) => path.split(`${table}/`)[1] ?? []);
+  }
+
   #count(table: string): number {
-    return [...this.rows.keys()].filter((path) => path.startsWith(`${table}/`)).length;
+    return this.#ids(table).length;
   }
 
   get lastJob(): string {
@@ -67,7 +90,7 @@ const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> =
   "Two tables": ["atomicity", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
   "An orphaned file": [
     "atomicity",
-    (shop) => shop.rows.delete(`photos/${shop.lastId}`) && shop.orphans++,
+    (shop) => shop.rows.delete(`photos/${shop.lastId}`) && shop.orphans.push(shop.lastId),
   ],
   "A balance": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
   "A setting": ["durability", (shop) => shop.titles.pop()],
@@ -76,6 +99,7 @@ const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> =
   "A retry": ["duplicates", (shop) => shop.keys.clear()],
   "A deletion": ["durability", (shop, id) => shop.rows.set(`keys/${id}`, [{ id }])],
   "An invariant": ["consistency", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
+  "Rows that expire": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
   "An accepted loss": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
 };
 
@@ -107,12 +131,9 @@ for (const [, title = "", recipe = ""] of recipes) {
       await load.write(1);
       if (title === "An accepted loss") shop.rows.delete(`orders/${shop.lastId}`);
       if (hasBug) bug?.(shop, oldId);
+      shop.hasCrashed = true;
       load.fault();
-      const { durability, atomicity, duplicates, consistency, reads } = await load.judge();
-      const troubles = Object.entries({ durability, atomicity, duplicates, consistency, reads })
-        .filter(([, result = "pass"]) => !result.startsWith("pass"))
-        .map(([name, result = ""]) => `${name} ${result.split(":")[0]}`);
-      t.same(troubles, hasBug ? [`${check} fail`] : []);
+      t.same(troublesOf(await load.judge()), hasBug ? [`${check} fail`] : []);
     }
   });
 }

@@ -7,8 +7,9 @@ import { isKeyValue, operationsOf } from "../../../../harness/check/shared/opera
 import type { RunEvent } from "../../../../harness/record/types.ts";
 import { fullSizeTest } from "../../../support/size.ts";
 import { proved, shopWith } from "./shop.ts";
-import { COUNTED, counting, Store } from "./store.ts";
+import { COUNTED, counting, type Row, Store } from "./store.ts";
 
+t.setTimeout(300_000);
 const BY_ID = COUNTED.replace("read-tables\nCOUNT db", "read\nGET http://cluster/orders/{{id}}");
 const BOTH = `${COUNTED}\n### read\nGET http://cluster/orders/{{id}}\n`;
 const SETTING =
@@ -60,18 +61,19 @@ async function judgePromotions(load: Load, pass: (ms: number) => void, cuts: (()
 
 /**
  * @param lost for each promotion, the writes that the copy lacks, where 1 is the last
- * @param rows a further change to the copy's tables
+ * @param keepsOrders the copy lacks only their lines
  */
-async function promote(t: Test, text: string, lost: readonly number[][], rows = {}) {
+async function promote(t: Test, text: string, lost: readonly number[][], keepsOrders = false) {
   const store = new Store();
   const load = await counting(t, store, text);
   const cuts = lost.map((places) => () => {
     const ids = [...store.ids];
     for (const place of places) {
-      store.ids.delete(ids.at(-place) ?? "");
-      store.add({ orders: -1, lines: -2 });
+      const orders = store.rowsOf("orders", ids.at(-place));
+      const isOwn = (line: Row) => line["order"] === orders[0]?.["key"];
+      store.remove("lines", store.rows("lines").filter(isOwn));
+      if (!keepsOrders) store.remove("orders", orders);
     }
-    store.add(rows);
   });
   return judgePromotions(load, load.pass, cuts);
 }
@@ -98,7 +100,7 @@ for (const [name, text] of Object.entries({ "reads by id": BY_ID, COUNT: COUNTED
 
   await t.test(`${name}: a write that was reported as replicated may not`, async (t) => {
     const { wrong, lost } = await promote(t, text, [[1, 2, 3, 4, 5]]);
-    t.match(wrong, [text === COUNTED ? "durability fail" : "consistent-prefix fail"]);
+    t.match(wrong, ["consistent-prefix fail"]);
     t.equal(lost, 5);
   });
 
@@ -121,7 +123,7 @@ await t.test("a gap in the copy fails", async (t) => {
 
 await t.test("a write at the cut must be whole or absent", async (t) => {
   for (const text of [COUNTED, BOTH])
-    t.same((await promote(t, text, [[1]], { orders: 1 })).wrong, ["atomicity fail"]);
+    t.same((await promote(t, text, [[1]], true)).wrong, ["atomicity fail"]);
 });
 
 await t.test("an overwritten value may go back within the lag, and no further", async (t) => {

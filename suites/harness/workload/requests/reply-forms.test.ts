@@ -1,19 +1,20 @@
 /** The comparison does not depend on the form in which a reply has its rows, links and secrets. */
 import t from "tap";
 import { FAST, fileOf, PASSES, withReplies } from "./one-victim.ts";
+import { settle } from "./settle.ts";
 import { proved, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 
 const ORDER = '{"ref": "{{id}}", "note": "leave at the door", "amount": 100}';
 type Show = (order: { ref: string; note: string; amount: number }, isVictim: boolean) => unknown;
-const withOrders = (show: Show, body = ORDER) =>
-  withReplies(fileOf("items/{{id}}", body), (sent, isVictim) => [
+const withOrders = (show: Show, body = ORDER, file = fileOf("items/{{id}}", body)) =>
+  withReplies(file, (sent, isVictim) => [
     200,
     show(JSON.parse(sent) as Parameters<Show>[0], isVictim),
   ]);
 
-await t.test("numbered copies are copies, and a repeated event is none", async (t) => {
+await t.test("numbered copies are copies, and a repeated event needs a line", async (t) => {
   const charges: Show = ({ ref, amount }, isVictim) => ({
     ref,
     charges: (isVictim ? [1, 2] : [1]).map((seq) => ({ seq, amount })),
@@ -28,7 +29,36 @@ await t.test("numbered copies are copies, and a repeated event is none", async (
   });
   for (const show of [charges, appended])
     t.match(await withOrders(show), { duplicates: /^fail: 1 of 3/ }, show.name);
-  for (const show of [events, log]) t.match(await withOrders(show), PASSES, show.name);
+  for (const show of [events, log])
+    t.same(
+      await settle(fileOf("items/{{id}}", ORDER), (file) => withOrders(show, ORDER, file)),
+      ["duplicates fail", "# @allow duplicates"],
+      show.name,
+    );
+});
+
+await t.test("XML keeps its empty elements and all of its attributes", async (t) => {
+  const judged = (isDeclared: boolean, damage: (xml: string) => string) =>
+    withReplies(fileOf("items/{{id}}", ORDER), (sent, isVictim) => {
+      const { ref, note } = JSON.parse(sent) as Parameters<Show>[0];
+      const xml = `<order note="${note}"><warning/><ref>${ref}</ref><state>paid</state></order>`;
+      const body = isVictim ? damage(xml) : xml;
+      return isDeclared
+        ? [200, `<?xml version="1.0"?>${body}`]
+        : [200, body, { "content-type": "application/xml" }];
+    });
+  for (const isDeclared of [false, true]) {
+    const spelledOut = (xml: string) => xml.replace("<warning/>", "<warning></warning>");
+    t.match(await judged(isDeclared, spelledOut), PASSES);
+    t.match(await judged(isDeclared, (xml) => xml.replace(/note="[^"]*"/, 'note=""')), {
+      lost: 1,
+      durability: /`\/order\/@note` is empty/,
+    });
+  }
+  const warned = (xml: string) => xml.replace("<warning/>", "<warning>retried</warning>");
+  t.match((await judged(true, warned)).stories, [
+    { ignore: [{ lines: [/^# @ignore \/order\/warning\/text\(\)$/] }] },
+  ]);
 });
 
 await t.test("a value that the write sent is compared wherever it stands", async (t) => {

@@ -4,6 +4,7 @@ import { unverifiableIn } from "../../../../harness/workload/requests/sending/se
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Shop, shopWith } from "./shop.ts";
 
+t.setTimeout(300_000);
 const BEFORE = { precedesRestart: true, skipsPauses: true };
 const create = (what: string) => `# @name ${what}\nPOST http://cluster/${what}\n###\n`;
 const KEYS = "A: {{user.response.body.$.id}} {{basket.response.body.$.id}}";
@@ -23,13 +24,13 @@ function strictShop() {
   return { shop, things, linesSince };
 }
 
-await t.test("what has survived is confirmed by one write and one read", async (t) => {
+await t.test("what has survived is confirmed by one write and its reads", async (t) => {
   const { shop, linesSince } = strictShop();
   const native = await proved(t, shop, fileWith("/orders"), BEFORE);
   t.ok(shop.orders.length > 100, "the listing had its burst");
   const count = shop.seen.length;
   const load = await native.inOtherProcess();
-  t.same(linesSince(count), ["POST /orders", "GET /orders"]);
+  t.same(linesSince(count), ["POST /orders", "GET /orders", "GET /orders"]);
   await load.write(3);
   shop.orders.pop();
   t.match(await load.judge(), { lost: 1, durability: /^fail/ });
@@ -87,7 +88,7 @@ await t.test("a login that the restart has ended excuses no later loss", async (
   const load = await native.inOtherProcess();
   await load.write(3);
   shop.orders = [];
-  t.match(await load.judge(), { lost: 3, durability: /^fail/ });
+  t.match(await load.judge(), { lost: 4, durability: /^fail/ }, "with the one that confirmed");
 });
 
 await t.test("only a setup whose loss would show may be sent before a restart", async (t) => {

@@ -1,6 +1,7 @@
 /** With `# @retry`, an unanswered write is sent again, and must then be stored exactly once. */
 import t from "tap";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { sampled } from "../../../support/size.ts";
 import { brokenRules, invokesIn } from "../kept-history.ts";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
 import { proved, type Reply } from "./shop.ts";
@@ -8,8 +9,17 @@ import { proved, type Reply } from "./shop.ts";
 t.setTimeout(300_000);
 const RETRY = "# @retry";
 
+/** It answers a retry from its key during the proof, and then forgets its keys. */
+class Forgetful extends Ledger {}
+
+async function started(shop: Ledger, reads: Record<string, string> = BY_ID, setting = {}) {
+  const load = await proved(t, shop, ledgerFile(reads, RETRY), setting);
+  shop.isIdempotent = !(shop instanceof Forgetful);
+  return load;
+}
+
 async function retried(shop: Ledger, reads: Record<string, string>, first: Outcome) {
-  const load = await proved(t, shop, ledgerFile(reads, RETRY));
+  const load = await started(shop, reads);
   await load.write(2);
   load.fault();
   shop.next.push(first);
@@ -32,11 +42,27 @@ for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
       .filter((it) => it.startsWith(`${first?.value}`));
     t.same(bodies, [bodies[0], bodies[0]], "with the same generated values");
 
-    const careless = Object.assign(new Ledger(), { isIdempotent: false });
-    const doubled = (await retried(careless, reads, [TABLES, [503]])).checks;
+    const doubled = (await retried(new Forgetful(), reads, [TABLES, [503]])).checks;
     t.match(doubled, { lost: 0, duplicates: /^fail: 1 of .* id \d+ 2 times.* fault 1\)$/ });
   });
 }
+
+await t.test("the proof stops at a second effect, with the line that accepts it", async (t) => {
+  const prove = (line: string) =>
+    proved(
+      t,
+      Object.assign(new Ledger(), { isIdempotent: false }),
+      ledgerFile({ [`read${line}`]: BY_ID.read }, RETRY),
+    );
+  await t.rejects(prove(""), {
+    code: "BAD_REQUESTS",
+    message: /^a\.http:3: without any fault, a retry .* has a second effect in "read"$/,
+    hint: /put above read:\n# @allow duplicates\n/,
+  });
+  const load = await prove("\n# @allow duplicates");
+  await load.write(2);
+  t.match(await load.judge(), { durability: /^pass: 2 of 2/, duplicates: /^pass: @allow accepts/ });
+});
 
 await t.test("a retry that acknowledges a half-done write has lost a part", async (t) => {
   const { checks } = await retried(new Ledger(), BY_ID, [["orders"], null]);
@@ -51,8 +77,8 @@ await t.test("a retried write that every read shows is evidence of atomicity", a
 
 await t.test("a retry that is refused after it has stored a part is a duplicate", async (t) => {
   const duplicatesOf = async (second: Outcome[0]) => {
-    const shop = Object.assign(new Ledger(), { isIdempotent: false });
-    const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
+    const shop = new Forgetful();
+    const load = await started(shop);
     await load.write(2);
     shop.next.push([TABLES, null], [second, [422]]);
     const { handle } = shop;
@@ -68,8 +94,8 @@ await t.test("a retry that is refused after it has stored a part is a duplicate"
 });
 
 await t.test("a second copy of a write that was sent once hides no other", async (t) => {
-  const shop = Object.assign(new Ledger(), { isIdempotent: false });
-  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY));
+  const shop = new Forgetful();
+  const load = await started(shop);
   shop.next.push([TABLES, [201]], [[...TABLES, ...TABLES], [201]]);
   await load.write(2);
   shop.next.push([TABLES, null]);
@@ -109,8 +135,8 @@ async function behindLock(
   refusal: Reply,
   stored: Outcome[0] = TABLES,
 ) {
-  const shop = Object.assign(new Ledger(), { isIdempotent });
-  const load = await proved(t, shop, ledgerFile(BY_ID, RETRY), {
+  const shop = isIdempotent ? new Ledger() : new Forgetful();
+  const load = await started(shop, BY_ID, {
     drainMs: 20_000,
     skipsPauses: true,
   });
@@ -132,7 +158,7 @@ async function behindLock(
   return { ...checks, pausesMs };
 }
 
-for (const status of [408, 409, 425, 429]) {
+for (const status of sampled([408, 409, 425, 429], 1)) {
   await t.test(`retries outlast a lock that replies ${status} for a minute`, async (t) => {
     t.match(await behindLock(60_000, false, [status]), { duplicates: /^fail: 1 of 2/ });
     const control = { durability: /^pass: 2 of 2/, duplicates: /^pass/ };

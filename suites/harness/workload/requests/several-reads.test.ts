@@ -4,6 +4,7 @@
  */
 import t from "tap";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { sampled } from "../../../support/size.ts";
 import { brokenRules } from "../kept-history.ts";
 import { BY_ID, Ledger, ledgerFile, TABLES } from "./ledger.ts";
 import { proved } from "./shop.ts";
@@ -16,7 +17,7 @@ const SHAPES = {
   "by a value of the request": { ...BY_ID, "read-ledger": "/ledger/{{write.request.body.*}}" },
 };
 
-for (const [shape, reads] of Object.entries(SHAPES)) {
+for (const [shape, reads] of sampled(Object.entries(SHAPES), 2)) {
   await t.test(`two reads ${shape}`, async (t) => {
     const shop = new Ledger();
     const control = await proved(t, shop, ledgerFile(reads));

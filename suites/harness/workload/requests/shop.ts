@@ -25,6 +25,8 @@ import {
 import { bench, endpointOf } from "../bench.ts";
 
 export const PASSWORD = "open sesame/42";
+/** A read-back sends this many new writes, and checks them like those of the load. */
+export const NEW_WRITES = 9;
 /** Null drops the connection. */
 export type Reply = readonly [status: number, body?: unknown, headers?: OutgoingHttpHeaders] | null;
 type Request = Pick<IncomingMessage, "headers"> & { line: string; body: string; bytes: Buffer };

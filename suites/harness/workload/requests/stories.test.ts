@@ -64,12 +64,9 @@ await t.test("a half-done write has its request, its time, each read and the rem
     < no reply (ECONNRESET)
   It was sent N ms before fault 1, kill of a.
   a.http:8  read: whole
-    > GET http://cluster/orders/ID
-    < 200 ["ID"]
   a.http:11  read-ledger: absent
     > GET http://cluster/ledger/ID
     < 404 []
-    for another write: 200 ["ID"]
   Commit all parts of the write in one transaction. If they are in several
   stores, record the intent first, and finish or undo it at the start.
   If you accept that, put this line above read (a.http:8):
@@ -116,19 +113,22 @@ await t.test("the example is the write that a fault was aimed at", async (t) => 
   t.match((await storyOf(false)).story?.timing, /before fault 1, kill of a\.$/);
 });
 
-await t.test("each kind of finding has its own remedy, and none advises a sync", async (t) => {
-  const careless = () => Object.assign(new Ledger(), { isIdempotent: false });
-  for (const [outcome, title, remedy] of [
-    [[[], [201]], /is lost$/, /^Reply only after the write is committed/],
-    [[["orders"], [201]], /is incomplete/, /^The write is stored, but its follow-up work is not/],
-    [[[...TABLES, "ledger"], [201]], /more than once$/, /make it idempotent/],
-  ] as const) {
-    const { stories } = await storiesAfter(outcome, careless());
-    t.match(stories, [{ title, remedy, timing: /^It was acknowledged \d+ ms before fault 1/ }]);
-    t.notMatch(JSON.stringify(stories), /sync/);
-  }
-  t.same((await storiesAfter([TABLES, null])).stories, []);
-});
+await t.test(
+  "each kind of finding has its own remedy, and none blames a missing sync",
+  async (t) => {
+    const careless = () => Object.assign(new Ledger(), { isIdempotent: false });
+    for (const [outcome, title, remedy] of [
+      [[[], [201]], /is lost$/, /^Reply only after the write is committed/],
+      [[["orders"], [201]], /is incomplete/, /^The write is stored, but not as a whole one is/],
+      [[[...TABLES, "ledger"], [201]], /more than once$/, /make it idempotent/],
+    ] as const) {
+      const { stories } = await storiesAfter(outcome, careless());
+      t.match(stories, [{ title, remedy, timing: /^It was acknowledged \d+ ms before fault 1/ }]);
+      t.notMatch(JSON.stringify(stories), /fsync|unsynced/);
+    }
+    t.same((await storiesAfter([TABLES, null])).stories, []);
+  },
+);
 
 await t.test("no reporter and no record has a secret or live markup", async (t) => {
   const markup =

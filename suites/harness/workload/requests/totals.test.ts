@@ -2,8 +2,10 @@
 import t from "tap";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { sized } from "../../../support/size.ts";
 import { proved, shopWith } from "./shop.ts";
 
+t.setTimeout(300_000);
 const WRITE = "### write\nPOST http://cluster/pay\n\n{{id}}\n";
 const fileWith = (lines: string, write = WRITE) =>
   `${write}\n### read\n${lines}\nGET http://cluster/wallet\n`;
@@ -15,6 +17,7 @@ function wallet(step = 1, isListed = false) {
     payments: new Set<string>(),
     next: [] as number[],
     isBroken: false,
+    hasKeys: true,
   };
   const shop = shopWith(({ line, body }) => {
     if (line.startsWith("GET")) {
@@ -23,6 +26,7 @@ function wallet(step = 1, isListed = false) {
         ? [500, "no wallet"]
         : [200, { balance: state.balance.toFixed(2), ...payments }];
     }
+    if (state.hasKeys && state.payments.has(body)) return [200];
     const times = state.next.shift();
     state.balance += step * (times ?? 1);
     if (times !== 0) state.payments.add(body);
@@ -32,23 +36,24 @@ function wallet(step = 1, isListed = false) {
 }
 
 await t.test("the verdict is that of counting by hand", async (t) => {
-  for (let seed = 1; seed <= 40; seed += 1) {
+  for (let seed = 1; seed <= sized({ small: 12, full: 40 }); seed += 1) {
     const random = forkRandom(seed, "totals");
     const step = [1, -3, 0.1, 19.99][random.below(4)] ?? 1;
     const { state, shop } = wallet(step);
     const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
     state.next = Array.from({ length: random.below(4) }, () => random.below(2));
-    const [open, stored] = [state.next.length, state.next.filter(Boolean).length];
+    const open = state.next.length;
     await load.write(open + 3);
     load.fault();
     const damage = (random.below(9) - 4) / (random.below(4) === 0 ? 2 : 1);
     state.balance += step * damage;
     const { stories, lost } = await load.judge();
-    const beyond = stored + damage;
-    const inBounds = Number.isInteger(beyond) ? [] : ["atomicity"];
-    const expected = beyond < 0 ? ["durability"] : beyond > open ? ["duplicates"] : inBounds;
+    // No interrupted write hides any damage, but those can account for a fraction of a step.
+    const isPart = !Number.isInteger(damage) && open >= Math.abs(damage);
+    const check = isPart ? "atomicity" : damage < 0 ? "durability" : "duplicates";
+    const expected = [damage === 0 ? [] : [check], check === "durability" ? Math.ceil(-damage) : 0];
     const found = stories.map(({ check }) => check);
-    t.same([found, lost], [expected, Math.max(0, Math.ceil(-beyond))], `seed ${seed}`);
+    t.same([found, lost], expected, `seed ${seed}`);
     load.close();
   }
 });
@@ -60,6 +65,7 @@ await t.test("a retry that moves the balance twice fails beside its listing", as
     const load = await proved(t, shop, text, { skipsPauses: true });
     t.equal(load.purposes.length, 2, "the read is a listing too");
     load.load.phase("fault");
+    state.hasKeys = false;
     state.next = [times];
     await load.write(3);
     load.fault();

@@ -53,7 +53,9 @@ for (const read of [BY_NUMBER, LIST]) {
     t.match(await after(t, read, () => undefined), KEPT);
     const lost = await after(t, read, (shop) => shop.orders.splice(-3));
     t.match(lost, { lost: 3, durability: /^fail/ }, "although their numbers were used again");
-    t.match(await after(t, read, (shop) => shop.orders.splice(0)), { lost: 10 });
+    const gone: string[] = [];
+    const wiped = await after(t, read, (shop) => gone.push(...shop.orders.splice(0)));
+    t.equal(wiped.lost, gone.length, "with those of the proof");
   });
 
   await t.test(`GET ${read} that stops working is no loss`, async (t) => {
