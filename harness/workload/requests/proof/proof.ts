@@ -278,7 +278,7 @@ function notFound(reader: Reader, inquiry: Inquiry, write: Exchange): HarnessErr
     answer !== undefined &&
     meets(answer) &&
     mentionsIn(answer) > 0 &&
-    Boolean(description.proof.stages[0]?.length)
+    description.proof.stages[0]?.length
   ) {
     const why = `${read.at}: the read replies the same for an id that was never written`;
     const hint =

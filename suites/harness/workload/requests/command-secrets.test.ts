@@ -46,7 +46,7 @@ for (const [rule, command] of Object.entries(INVARIANTS)) {
     }
     const refusal = await started(t, rule, command, "1").then(
       () => undefined,
-      (error: HarnessError) => `${error.message}\n${error.hint}`,
+      (error: unknown) => `${String(error)}\n${(error as HarnessError).hint}`,
     );
     t.match(refusal, /the invariant of read-drift does not hold/);
     t.notMatch(refusal, ANY_SECRET);

@@ -37,8 +37,7 @@ function orders(cells = {}) {
       const order = { ...(JSON.parse(body) as Order), ...computed };
       app.all.set(order.ref, order);
       app.each(order);
-      const [reply = [201]] = app.next.splice(0, 1);
-      return reply;
+      return app.next.length > 0 ? (app.next.shift() ?? null) : [201];
     }),
   };
   return app;

@@ -68,7 +68,7 @@ const EDITS: readonly (readonly [string, string, string, string, string])[] = [
   ],
   [
     "@ignore covers the neighbours of a path",
-    "requests/comparison.ts",
+    "requests/tables.ts",
     "isWithin(plain(name), plain(outer))",
     "plain(name).startsWith(plain(outer))",
     "ignore",
