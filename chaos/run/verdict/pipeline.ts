@@ -5,9 +5,9 @@
 
 import type { RawResult } from "../../../harness/check/checker.ts";
 import { concernOf, GATE_CONCERNS, isAboutRecovery } from "../../../harness/check/concerns.ts";
-import { readsOf } from "../../../harness/check/requests/writes.ts";
 import { isKeyValue } from "../../../harness/check/shared/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
+import { readsOf } from "../../../harness/check/writes/writes.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { healNote, likelyCause } from "./causes.ts";

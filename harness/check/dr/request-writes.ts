@@ -2,8 +2,8 @@
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { runTotalsOf } from "../durability/run-totals.ts";
-import { tableOf } from "../requests/writes.ts";
 import { type AnyOperation, isKeyValue, type Operation } from "../shared/operations.ts";
+import { tableOf } from "../writes/writes.ts";
 import { ackedAt, type SortedWrites } from "./cut.ts";
 
 export interface RequestWrites {

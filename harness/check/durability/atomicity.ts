@@ -7,9 +7,9 @@ import { keepsEachWrite } from "../requests/answers.ts";
 import type { Comparison, Fate } from "../requests/comparison.ts";
 import { errorOf, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
 import { describeParts } from "../requests/wording.ts";
-import type { TracedWrite } from "../requests/writes.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
+import type { TracedWrite } from "../writes/writes.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "atomicity";

@@ -2,7 +2,7 @@
 import type { RunEvent } from "../../record/types.ts";
 import { isAllowedPart, promisedOf } from "../requests/allowances.ts";
 import { isDoubled, isMiss } from "../requests/readings.ts";
-import type { TracedWrite, WriteTable } from "../requests/writes.ts";
+import type { TracedWrite, WriteTable } from "../writes/writes.ts";
 import { exposureOf, type Hit, hitFinder } from "./loss-age.ts";
 import { stuckWritesOf } from "./retries.ts";
 

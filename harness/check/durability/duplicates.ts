@@ -3,9 +3,9 @@ import type { CheckResult } from "../../record/types.ts";
 import { isServed, keepsEachWrite, mentionsIn } from "../requests/answers.ts";
 import type { Comparison } from "../requests/comparison.ts";
 import { isDoubled, isThere, namesIn, type Reading } from "../requests/readings.ts";
-import type { TracedWrite, WriteTable } from "../requests/writes.ts";
 import { counted, grouped, quotedNames } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
+import type { TracedWrite, WriteTable } from "../writes/writes.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "duplicates";

@@ -2,9 +2,9 @@
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { sentAtOf } from "../clients/held-slots.ts";
 import type { Fate } from "../requests/comparison.ts";
-import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import { type FaultInstant, faultsOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
+import { type TracedWrite, tableOf } from "../writes/writes.ts";
 import { keyWritesOf } from "./key-writes.ts";
 
 export interface InterruptedWrite {

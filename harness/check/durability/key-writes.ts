@@ -1,9 +1,9 @@
 /** What became of each write of a key-value workload, by the final read of its key. */
 import { listValue } from "../linearizability/models.ts";
 import type { Fate } from "../requests/comparison.ts";
-import type { TracedWrite } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { countsOf } from "../shared/stats.ts";
+import type { TracedWrite } from "../writes/writes.ts";
 
 type KeyWrite = Pick<TracedWrite, "id" | "attempts" | "fate">;
 

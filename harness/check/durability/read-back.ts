@@ -4,9 +4,9 @@ import { listValue, registerValue } from "../linearizability/models.ts";
 import { isStalled } from "../requests/read-state.ts";
 import { errorOf, isMiss, isUnanswered, namesIn, type Reading } from "../requests/readings.ts";
 import { describeMiss } from "../requests/wording.ts";
-import { type TracedWrite, tableOf, type WriteTable } from "../requests/writes.ts";
 import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
+import { type TracedWrite, tableOf, type WriteTable } from "../writes/writes.ts";
 import { endedAtOf } from "./loss-age.ts";
 
 export type WriteOutcome =

@@ -7,8 +7,8 @@ import type { ReadDescription } from "../../record/request-details.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { isFailure } from "../requests/answers.ts";
 import { errorOf, isUnanswered } from "../requests/readings.ts";
-import type { TracedWrite } from "../requests/writes.ts";
 import { counted } from "../shared/wording.ts";
+import type { TracedWrite } from "../writes/writes.ts";
 import { faultSpansOf } from "./interrupted.ts";
 
 const name = "reads";

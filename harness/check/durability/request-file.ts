@@ -2,10 +2,10 @@
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { keepsEachWrite } from "../requests/answers.ts";
 import { isUnanswered } from "../requests/readings.ts";
-import { type TracedWrite, tableOf } from "../requests/writes.ts";
 import type { Operation } from "../shared/operations.ts";
 import { counted } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
+import { type TracedWrite, tableOf } from "../writes/writes.ts";
 import { canShowHalfDone, checkAtomicity } from "./atomicity.ts";
 import { type Case, casesOf } from "./cases.ts";
 import { checkConsistency } from "./consistency.ts";

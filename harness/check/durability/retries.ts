@@ -3,8 +3,8 @@
  * crash leaves behind can refuse that one write for good, while all others succeed.
  */
 import type { CheckResult } from "../../record/types.ts";
-import type { TracedWrite, WriteTable } from "../requests/writes.ts";
 import { counted, grouped } from "../shared/wording.ts";
+import type { TracedWrite, WriteTable } from "../writes/writes.ts";
 import { describeFaultOf, type FaultSpan } from "./interrupted.ts";
 
 const name = "retries";

@@ -1,9 +1,9 @@
 /** Applies the rule for totals to a recorded run, whose faults give each write its age. */
 import type { ReadDescription, TotalAllowance } from "../../record/request-details.ts";
 import type { RunEvent } from "../../record/types.ts";
-import { evidenceOf } from "../requests/evidence.ts";
-import type { WriteTable } from "../requests/writes.ts";
 import { type Findings, findingsOf } from "../totals/findings.ts";
+import { evidenceOf } from "../writes/evidence.ts";
+import type { WriteTable } from "../writes/writes.ts";
 import { exposureOf, hitFinder } from "./loss-age.ts";
 
 export interface RunTotals extends Findings {

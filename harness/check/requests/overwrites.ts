@@ -31,9 +31,9 @@ export function withOverwrites(
       // A proxy may reply with 404 during a start, so only the last failure for a write counts.
       if (!isServed(answer) && read.sightings?.[round + 1]?.last === last) continue;
       const place = places.get(last) ?? 0;
-      const isOpen = (id: string | null): id is string =>
+      const isOpen = (id: string | null): boolean =>
         id !== null && (places.get(id) ?? Number.POSITIVE_INFINITY) > place;
-      if (isOpen(shown) && !seenAt.has(shown)) seenAt.set(shown, place);
+      if (shown !== null && isOpen(shown) && !seenAt.has(shown)) seenAt.set(shown, place);
       // Faultline's own first writes are older than any of the load.
       const isOfLoad = Number(shown) >= Number(acknowledged[0]?.id);
       const shownAt = isOfLoad ? (seenAt.get(shown ?? "") ?? -1) : -1;
@@ -46,7 +46,7 @@ export function withOverwrites(
           answers[id] = isCurrent ? answer : gone;
       // If one read shows a write without an acknowledgement, all must.
       const all = rounds.flatMap((sightings): Sighting | [] => sightings[round] ?? []);
-      const open = all.map((it) => it.shown).find((id) => isOpen(id) && !places.has(id));
+      const open = all.flatMap((it) => it.shown ?? []).find((id) => isOpen(id) && !places.has(id));
       if (open && all.length > 1 && all.every((it) => isServed(it.answer)))
         answers[open] = shown === open ? answer : gone;
     }

@@ -6,11 +6,11 @@ import type { RunTotals } from "../durability/run-totals.ts";
 import { hasStalled } from "../durability/totals.ts";
 import type { FilesFinding } from "../native/lost-files.ts";
 import { WRITE_BACK_MS } from "../requests/allowances.ts";
-import type { WriteTable } from "../requests/writes.ts";
 import { groupBy } from "../shared/stats.ts";
 import { counted, grouped } from "../shared/wording.ts";
 import type { Finding } from "../totals/findings.ts";
 import { describeFinding, describeSteps, labelOf, listed, typedName } from "../totals/wording.ts";
+import type { WriteTable } from "../writes/writes.ts";
 import { ignoreLinesOf } from "./lines.ts";
 import { REMEDIES } from "./remedies.ts";
 

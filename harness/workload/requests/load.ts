@@ -21,6 +21,7 @@ import type { WithCopy } from "./read-back/capacity.ts";
 import { quoteExamples } from "./read-back/examples.ts";
 import { ReadBack } from "./read-back/final-reads.ts";
 import { ListingWatch, WATCH_TIMEOUT_MS } from "./read-back/listing-watch.ts";
+import { LoadTotals } from "./read-back/load-totals.ts";
 import { OwnWrites } from "./read-back/own-writes.ts";
 import { recordOf, recordReadBack } from "./read-back/recorded-reads.ts";
 import { compareSlots } from "./read-back/slots.ts";
@@ -36,7 +37,6 @@ import type { Write } from "./sending/write.ts";
 import { Writer } from "./sending/writer.ts";
 import type { RequestFile } from "./syntax/file.ts";
 import type { Read } from "./syntax/request.ts";
-import { LoadTotals } from "./totals/load-totals.ts";
 
 /** Each write stores something, so it costs more than a request to a plain URL. */
 export const PERIOD_MS = 20;

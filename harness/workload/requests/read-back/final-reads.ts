@@ -5,10 +5,10 @@
  */
 import { impartialOf } from "../../../check/requests/allowances.ts";
 import { meets } from "../../../check/requests/answers.ts";
-import { evidenceOf } from "../../../check/requests/evidence.ts";
 import { fateOf, isDoubled, isUnanswered, type Reading } from "../../../check/requests/readings.ts";
 import { counted } from "../../../check/shared/wording.ts";
 import type { Evidence } from "../../../check/totals/findings.ts";
+import { evidenceOf } from "../../../check/writes/evidence.ts";
 import type {
   ReadAnswer,
   ReadDescription,
@@ -19,12 +19,12 @@ import { isTracing, statesInvariant } from "../proof/proof.ts";
 import { askAll, DRAINS_MAX, repeatUntilNone } from "../sending/drain.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import { LAG_MS, type Reader } from "../sending/reader.ts";
+import { Readings } from "../sending/readings.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
-import type { LoadTotals } from "../totals/load-totals.ts";
+import type { LoadTotals } from "./load-totals.ts";
 import type { OwnWrites } from "./own-writes.ts";
 import { ReadTests, type TestSetting } from "./read-tests.ts";
-import { Readings } from "./readings.ts";
 
 export interface ReadBackSetting extends TestSetting {
   readonly writer: Writer;

@@ -8,8 +8,8 @@ import { isTracing } from "../proof/proof.ts";
 import { askAll, awaitShown, drain } from "../sending/drain.ts";
 import { Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
+import { Readings } from "../sending/readings.ts";
 import { stageOf, type Write } from "../sending/write.ts";
-import { Readings } from "./readings.ts";
 
 /** The pause after a reading beside the load is this multiple of its duration. */
 const PAUSE_FACTOR = 3;
@@ -68,7 +68,7 @@ export class OwnWrites {
       const beganAtMs = reader.now();
       this.#floored = acknowledged.length;
       await askAll(this.#uneven, (inquiry) => inquiry.askable(writes));
-      if (!this.#haveFaultsBegun) this.#keepFloors(writes);
+      this.#keepEarlyFloors(writes);
       await reader.pause(PAUSE_FACTOR * (reader.now() - beganAtMs));
     }
     this.#isReading = false;
@@ -76,6 +76,10 @@ export class OwnWrites {
 
   beginFaults(): void {
     this.#haveFaultsBegun = true;
+  }
+
+  #keepEarlyFloors(writes: readonly Write[]): void {
+    if (!this.#haveFaultsBegun) this.#keepFloors(writes);
   }
 
   #keepFloors(writes: readonly Write[]): void {

@@ -10,9 +10,9 @@ import type { Progress } from "../proof/first-write.ts";
 import { isTracing, statesInvariant } from "../proof/proof.ts";
 import { Inquiry, NO_WRITE } from "../sending/inquiry.ts";
 import type { Reader } from "../sending/reader.ts";
+import { Readings } from "../sending/readings.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
-import { Readings } from "./readings.ts";
 
 /** Of the last acknowledged writes before an outage, and of the first without an acknowledgement. */
 const CANDIDATES = 10;

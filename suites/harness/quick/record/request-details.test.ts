@@ -25,7 +25,14 @@ const READ: ReadDescription = {
 const packed = packReads([READ]);
 
 function stored(parts: typeof packed) {
-  const readBack = { ...parts, write: [], ownWrites: [], retriedToEnd: ["7"], readAt: 3, exchanges: {} };
+  const readBack = {
+    ...parts,
+    write: [],
+    ownWrites: [],
+    retriedToEnd: ["7"],
+    readAt: 3,
+    exchanges: {},
+  };
   const write = { type: "invoke", f: "write", key: "7", value: "7", role: "load" } as const;
   const read = {
     type: "invoke",
@@ -37,7 +44,14 @@ function stored(parts: typeof packed) {
   const lines: readonly HistoryLine[] = [
     { type: "header", schema: 3, scenario: "mine", seed: 1 },
     { ...write, at: 1, process: 1, op: 1, isRetry: true },
-    { type: "info", at: 2, process: 1, op: 1, error: "423", details: { progress: { acknowledged: 1, sent: 2 }, status: 423 } },
+    {
+      type: "info",
+      at: 2,
+      process: 1,
+      op: 1,
+      error: "423",
+      details: { progress: { acknowledged: 1, sent: 2 }, status: 423 },
+    },
     { ...read, at: 3, process: 2, op: 2 },
     { type: "ok", at: 4, process: 2, op: 2, value: null, details: { readBack } },
   ];

@@ -53,7 +53,10 @@ class Application extends Store {
   }
 
   apply({ table, kind, rows }: Part, id: string): void {
-    if (kind === "counter") return this.add(table, "balance", rows);
+    if (kind === "counter") {
+      this.add(table, "balance", rows);
+      return;
+    }
     const made = Array.from({ length: rows }, (_, place) =>
       this.insert(table, {
         ...(kind === "own" && { ref: `web-${id}` }),

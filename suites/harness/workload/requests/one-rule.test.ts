@@ -1,8 +1,8 @@
 /** Reads that need an `@expect`, and replies that vary without a fault. Each has its control. */
 import t from "tap";
 import { checkHistory } from "../../../../harness/check/history/check-history.ts";
-import { readsOf } from "../../../../harness/check/requests/writes.ts";
 import { allOperationsOf, operationsOf } from "../../../../harness/check/shared/operations.ts";
+import { readsOf } from "../../../../harness/check/writes/writes.ts";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);

@@ -10,15 +10,15 @@ import type {
   WriteProgress,
 } from "../../record/request-details.ts";
 import type { Micros } from "../../record/types.ts";
+import type { Comparison, Fate } from "../requests/comparison.ts";
+import { withOverwrites } from "../requests/overwrites.ts";
+import { FinalRead, fateAt, fateOf, isUnanswered, type Reading } from "../requests/readings.ts";
+import { tablesOf } from "../requests/tables.ts";
 import { failureTimesOf } from "../shared/failure-times.ts";
 import type { Operation } from "../shared/operations.ts";
 import { groupBy } from "../shared/stats.ts";
 import { findingsOf } from "../totals/findings.ts";
-import type { Comparison, Fate } from "./comparison.ts";
 import { evidenceOf } from "./evidence.ts";
-import { withOverwrites } from "./overwrites.ts";
-import { FinalRead, fateAt, fateOf, isUnanswered, type Reading } from "./readings.ts";
-import { tablesOf } from "./tables.ts";
 
 export interface TracedWrite {
   readonly id: string;

@@ -2,13 +2,13 @@
 import type { Coverage, CoveredRead, CoveredTable } from "../../record/coverage.ts";
 import type { ReadDescription } from "../../record/request-details.ts";
 import type { RecordedTotals } from "../../record/totals.ts";
+import { TIME_MASK } from "../requests/answers.ts";
+import type { Comparison } from "../requests/comparison.ts";
+import { isIgnored, nameOfPath } from "../requests/tables.ts";
+import { COUNT, FILLED, isWithin } from "../requests/yardstick.ts";
 import type { Operation } from "../shared/operations.ts";
 import { type Table, tablesIn } from "../totals/tables.ts";
-import { TIME_MASK } from "./answers.ts";
-import type { Comparison } from "./comparison.ts";
-import { isIgnored, nameOfPath } from "./tables.ts";
 import { tableOf } from "./writes.ts";
-import { COUNT, FILLED, isWithin } from "./yardstick.ts";
 
 /** The paths of which a write keeps only its floor. */
 function varyingIn({ usual, terms, read }: Comparison): readonly string[] {

@@ -3,8 +3,8 @@ import { Comparison } from "../../../check/requests/comparison.ts";
 import { type Reading, readingBy } from "../../../check/requests/readings.ts";
 import { inTable, tablesOf } from "../../../check/requests/tables.ts";
 import type { ReadDescription } from "../../../record/request-details.ts";
-import type { Inquiry } from "../sending/inquiry.ts";
-import type { Write } from "../sending/write.ts";
+import type { Inquiry } from "./inquiry.ts";
+import type { Write } from "./write.ts";
 
 export class Readings {
   readonly comparisons: readonly Comparison[];

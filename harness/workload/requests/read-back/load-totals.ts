@@ -4,12 +4,12 @@ import { outagesOf } from "../../../check/totals/outages.ts";
 import { mayBecome, stepOf, type Total } from "../../../check/totals/steps.ts";
 import { keyOf as keyOfTable, strictOf, tablesIn } from "../../../check/totals/tables.ts";
 import type { RecordedTotals, Tally } from "../../../record/totals.ts";
+import { requireNumbers } from "../proof/learn-steps.ts";
 import { FIRST_BATCH } from "../proof/whole-writes.ts";
 import { type Reader, writeSome } from "../sending/reader.ts";
 import { POLL_MS, quietMsOf } from "../sending/rest.ts";
-import { Counter, failedIn, keyOf, movesBetween, type Snapshot } from "./counter.ts";
-import { requireNumbers } from "./learn-steps.ts";
-import { completed, type Tallies, withTally } from "./tallies.ts";
+import { Counter, failedIn, keyOf, movesBetween, type Snapshot } from "../totals/counter.ts";
+import { completed, type Tallies, withTally } from "../totals/tallies.ts";
 
 /** A Unix time is above this, and no amount that writes add up to. */
 const TIME_MIN = 1e9;
@@ -153,12 +153,12 @@ export class LoadTotals {
   #slowIn(evidence: Evidence): ReadonlyMap<string, number | undefined> {
     const { tables, findings, whole, recorded } = this.findingsBy(evidence);
     const { earlierWrites, requestCount } = recorded;
-    const valueOf = (total: Total): number =>
+    const sizeOf = (total: Total): number =>
       Math.max(...this.start.counts.map(({ numbers }) => Math.abs(numbers.get(keyOf(total)) ?? 0)));
     const hasGrown = (total: Total): boolean =>
       (total.measure === "rows"
         ? total.moved
-        : total.measure === "sum" && valueOf(total) < TIME_MIN
+        : total.measure === "sum" && sizeOf(total) < TIME_MIN
           ? Math.abs(total.moved)
           : 0) >= Math.max(earlierWrites, FIRST_BATCH) &&
       total.steps !== undefined &&

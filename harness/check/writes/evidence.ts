@@ -1,10 +1,10 @@
 /** What the rows and replies of single writes tell the rule for totals. */
 import type { WriteProgress } from "../../record/request-details.ts";
+import { covers, impartialOf } from "../requests/allowances.ts";
+import type { Comparison } from "../requests/comparison.ts";
+import { type Reading, stagesIn } from "../requests/readings.ts";
 import type { Evidence, KnownWrite } from "../totals/findings.ts";
 import { keyOf } from "../totals/tables.ts";
-import { covers, impartialOf } from "./allowances.ts";
-import type { Comparison } from "./comparison.ts";
-import { type Reading, stagesIn } from "./readings.ts";
 
 interface ReadWrite {
   readonly id: string | number;

@@ -8,16 +8,16 @@ import { totalsOf } from "../../../check/totals/steps.ts";
 import { type Table, tablesIn } from "../../../check/totals/tables.ts";
 import { signed, typedName } from "../../../check/totals/wording.ts";
 import type { RecordedTotals, Tally } from "../../../record/totals.ts";
-import { answersOf, learnRestless, learnStages, type Sample } from "../proof/stages.ts";
-import { refusal } from "../proof/transcript.ts";
-import { BURST, FIRST_BATCH } from "../proof/whole-writes.ts";
 import { readAfterSources } from "../sending/chained-reads.ts";
 import type { Inquiry } from "../sending/inquiry.ts";
 import { IN_FLIGHT, type Reader, writeSome, writeTogether } from "../sending/reader.ts";
 import { POLL_MS, quietMsOf } from "../sending/rest.ts";
 import type { Write } from "../sending/write.ts";
-import { type Counter, failedIn, keyOf, type Snapshot } from "./counter.ts";
-import { completed, type Tallies, withTally } from "./tallies.ts";
+import { type Counter, failedIn, keyOf, type Snapshot } from "../totals/counter.ts";
+import { completed, type Tallies, withTally } from "../totals/tallies.ts";
+import { answersOf, learnRestless, learnStages, type Sample } from "./stages.ts";
+import { refusal } from "./transcript.ts";
+import { BURST, FIRST_BATCH } from "./whole-writes.ts";
 
 /** The second batch ends after this long. */
 const BURST_MS = 1_000;
