@@ -12,7 +12,7 @@
  * had its turn.
  */
 import { invariant } from "../../../node/core/invariant.ts";
-import { type AgedQueue, createAgedQueue } from "../aged-queue.ts";
+import { createAgedQueue } from "../aged-queue.ts";
 import { type KeyValueChoice as Choice, type Outcome, readBack } from "../history/choice.ts";
 import { forkRandom, type Random } from "../random/forked-random.ts";
 
@@ -54,22 +54,34 @@ interface List {
   underWay: number;
 }
 
-interface Keys {
+class Keys {
   readonly prefix: string;
   readonly shared: readonly string[];
-  readonly once: AgedQueue<string>;
+  readonly once = createAgedQueue<string>();
   /** Once-keys that a client is currently writing or deleting. */
-  onceElsewhere: number;
-  readonly openLists: (List | null)[];
-  readonly fullLists: AgedQueue<List>;
-  listCount: number;
+  onceElsewhere = 0;
+  readonly openLists: (List | null)[] = Array.from({ length: OPEN_LISTS }, () => null);
+  readonly fullLists = createAgedQueue<List>();
+  listCount = 0;
   /** The guest was full or an overwrite was withheld, and no key has been deleted since. */
-  needsRoom: boolean;
+  needsRoom = false;
   /** Writes to shared keys that are acknowledged or under way. */
-  overwrites: number;
+  overwrites = 0;
   /** Acknowledged once-writes and appends. */
-  checkable: number;
+  checkable = 0;
   readonly limits: Record<"onceLive" | "listLength" | "fullLists" | "slack" | "valueBytes", number>;
+
+  constructor({ prefix = "", sharedKeyCount = 128, ...options }: ReferenceLoadOptions) {
+    this.prefix = prefix;
+    this.shared = Array.from({ length: sharedKeyCount }, (_, index) => `${prefix}s${index}`);
+    this.limits = {
+      onceLive: options.onceLiveMax ?? 8_000,
+      listLength: options.listLengthMax ?? 64,
+      fullLists: options.fullListsMax ?? 96,
+      slack: 8 * options.clients,
+      valueBytes: options.valueBytes ?? VALUE_BYTES,
+    };
+  }
 }
 
 /** A key being evicted: it is read back, then deleted. */
@@ -85,45 +97,32 @@ type UnderWay =
   | { readonly kind: "append"; readonly list: List }
   | { readonly kind: "leaving"; readonly leaving: Leaving };
 
-interface Client {
+class Client {
   readonly name: string;
   readonly kinds: Random;
   readonly picks: Random;
-  values: number;
-  leaving: Leaving | null;
+  values = 0;
+  leaving: Leaving | null = null;
   /** Cleaning and load take turns, so that a long backlog does not replace the load. */
-  isCleaningNext: boolean;
-  underWay: UnderWay | null;
+  isCleaningNext = true;
+  underWay: UnderWay | null = null;
+
+  constructor(seed: number, name: string) {
+    this.name = name;
+    this.kinds = forkRandom(seed, `${name}/kinds`);
+    this.picks = forkRandom(seed, `${name}/picks`);
+  }
 }
 
 /** The clients of one workload: they share all keys. */
 export function createReferenceLoad(options: ReferenceLoadOptions) {
-  const { prefix = "", sharedKeyCount = 128 } = options;
-  const keys: Keys = {
-    prefix,
-    shared: Array.from({ length: sharedKeyCount }, (_, index) => `${prefix}s${index}`),
-    once: createAgedQueue(),
-    onceElsewhere: 0,
-    openLists: Array.from({ length: OPEN_LISTS }, () => null),
-    fullLists: createAgedQueue(),
-    listCount: 0,
-    needsRoom: false,
-    overwrites: 0,
-    checkable: 0,
-    limits: {
-      onceLive: options.onceLiveMax ?? 8_000,
-      listLength: options.listLengthMax ?? 64,
-      fullLists: options.fullListsMax ?? 96,
-      slack: 8 * options.clients,
-      valueBytes: options.valueBytes ?? VALUE_BYTES,
-    },
-  };
+  const keys = new Keys(options);
   const clients: Client[] = [];
   return {
     /** `index` counts from 0. An open loop may use more than `clients`. */
     client(index: number) {
       while (clients.length <= index)
-        clients.push(createClient(options.seed, `${prefix}c${clients.length}`));
+        clients.push(new Client(options.seed, `${keys.prefix}c${clients.length}`));
       const client = clients[index];
       invariant(client !== undefined, "a client's index is not negative");
       return {
@@ -136,18 +135,6 @@ export function createReferenceLoad(options: ReferenceLoadOptions) {
     /** Reads of every key that may exist. Call only when no operation is in flight. */
     finalReads: () => finalReads(keys, clients),
     onceLive: () => onceLive(keys),
-  };
-}
-
-function createClient(seed: number, name: string): Client {
-  return {
-    name,
-    kinds: forkRandom(seed, `${name}/kinds`),
-    picks: forkRandom(seed, `${name}/picks`),
-    values: 0,
-    leaving: null,
-    isCleaningNext: true,
-    underWay: null,
   };
 }
 
@@ -278,9 +265,7 @@ function onceLive(keys: Keys): number {
 /** Unique within the workload. The name repeats, so corruption at any offset is detectable. */
 function newValue({ limits }: Keys, client: Client): string {
   client.values += 1;
-  const name = `${client.name}.${client.values}|`;
-  const { valueBytes } = limits;
-  return name.repeat(Math.ceil(valueBytes / name.length)).slice(0, valueBytes);
+  return "".padEnd(limits.valueBytes, `${client.name}.${client.values}|`);
 }
 
 function pick(from: readonly string[], client: Client): string {

@@ -8,7 +8,7 @@
 import { connect, type Socket } from "node:net";
 import { type Address, type DialOptions, TIMEOUT_MS } from "../../rig/connection.ts";
 import { BAD_REPLY } from "../history/choice.ts";
-import { createReplyDecoder, encodeCommand, type Reply, type ReplyDecoder } from "./resp.ts";
+import { createReplyDecoder, encodeCommand, type Reply } from "./resp.ts";
 
 export type Target = Address;
 
@@ -41,20 +41,6 @@ export interface Waiting {
   readonly sentAt: number;
 }
 
-/** A socket, from the attempt to connect until it is closed. */
-interface Line {
-  readonly socket: Socket;
-  readonly decoder: ReplyDecoder;
-  readonly waiting: Waiting[];
-  /** Number of entries at the front of `waiting` that have timed out. */
-  expired: number;
-  isOpen: boolean;
-  /** Time of the last activity from the peer, in milliseconds. */
-  heardAt: number;
-  outgoing: string;
-  error: string;
-}
-
 /** With commands pending, this much silence means that the peer is gone. */
 export function silenceMaxMs(timeoutMs: number): number {
   return 2 * Math.max(timeoutMs, TIMEOUT_MS);
@@ -72,15 +58,11 @@ export function createConnection(target: Target, events: ConnectionEvents = {}):
 
   function dial(): void {
     reconnect = null;
-    const own = openLine(target);
+    const own = new Line(target);
     line = own;
-    own.socket.once("connect", () => {
-      own.isOpen = true;
-      own.heardAt = performance.now();
-      events.opened?.();
-    });
+    own.socket.once("connect", () => events.opened?.());
     own.socket.once("close", () => {
-      const isTold = loseAll(own);
+      const isTold = own.loseAll();
       if (!isTold && own.error.startsWith(BAD_REPLY)) untold = own.error;
       if (isClosed) return;
       line = null;
@@ -88,9 +70,7 @@ export function createConnection(target: Target, events: ConnectionEvents = {}):
     });
   }
 
-  const watch = setInterval(() => {
-    if (line !== null) watchOver(line, events.timeoutMs ?? TIMEOUT_MS);
-  }, WATCH_EVERY_MS);
+  const watch = setInterval(() => line?.watch(events.timeoutMs ?? TIMEOUT_MS), WATCH_EVERY_MS);
   dial();
   return {
     isOpen: () => line?.isOpen ?? false,
@@ -105,102 +85,104 @@ export function createConnection(target: Target, events: ConnectionEvents = {}):
         queueMicrotask(() => done({ kind: "lost", error }));
         return;
       }
-      line.waiting.push({ done, sentAt: performance.now() });
-      enqueue(line, encodeCommand(words));
+      line.send(words, done);
     },
     close() {
       isClosed = true;
       clearInterval(watch);
       if (reconnect !== null) clearTimeout(reconnect);
-      if (line === null) return;
-      line.socket.destroy();
-      loseAll(line);
+      line?.socket.destroy();
+      line?.loseAll();
     },
   };
 }
 
-function openLine({ address, port }: Target): Line {
-  const socket = connect({ host: address, port, noDelay: true });
-  const own: Line = {
-    socket,
-    decoder: createReplyDecoder(),
-    waiting: [],
-    expired: 0,
-    isOpen: false,
-    heardAt: performance.now(),
-    outgoing: "",
-    error: "CLOSED",
-  };
-  socket.on("data", (chunk) => take(own, chunk));
-  socket.once("end", () => {
-    own.isOpen = false;
-  });
-  socket.once("error", (error: NodeJS.ErrnoException) => {
-    own.error = error.code ?? error.message;
-  });
-  return own;
-}
+/** A socket, from the attempt to connect until it is closed. */
+class Line {
+  readonly socket: Socket;
+  isOpen = false;
+  error = "CLOSED";
+  readonly #decoder = createReplyDecoder();
+  readonly #waiting: Waiting[] = [];
+  /** Number of entries at the front of `waiting` that have timed out. */
+  #expired = 0;
+  /** Time of the last activity from the peer, in milliseconds. */
+  #heardAt = performance.now();
+  #outgoing = "";
 
-/** One system call for all commands of one turn of the event loop. */
-function enqueue(line: Line, text: string): void {
-  if (line.outgoing === "") {
-    queueMicrotask(() => {
-      const { outgoing } = line;
-      line.outgoing = "";
-      line.socket.write(outgoing, "latin1");
-    });
+  constructor({ address, port }: Target) {
+    this.socket = connect({ host: address, port, noDelay: true })
+      .once("connect", () => {
+        this.isOpen = true;
+        this.#heardAt = performance.now();
+      })
+      .on("data", (chunk) => this.#take(chunk))
+      .once("end", () => {
+        this.isOpen = false;
+      })
+      .once("error", (error: NodeJS.ErrnoException) => {
+        this.error = error.code ?? error.message;
+      });
   }
-  line.outgoing += text;
-}
 
-function take(line: Line, chunk: Uint8Array): void {
-  line.heardAt = performance.now();
-  const replies = line.decoder.push(chunk);
-  if (!replies.ok) {
-    giveUp(line, `${BAD_REPLY}: ${replies.why}`);
-    return;
+  /** One system call for all commands of one turn of the event loop. */
+  send(words: readonly string[], done: (answer: Answer) => void): void {
+    this.#waiting.push({ done, sentAt: performance.now() });
+    if (this.#outgoing === "") {
+      queueMicrotask(() => {
+        this.socket.write(this.#outgoing, "latin1");
+        this.#outgoing = "";
+      });
+    }
+    this.#outgoing += encodeCommand(words);
   }
-  for (const reply of replies.value) {
-    const waiting = line.waiting.shift();
-    if (waiting === undefined) {
-      giveUp(line, `${BAD_REPLY}: an answer to no command`);
+
+  watch(timeoutMs: number): void {
+    const now = performance.now();
+    if (!this.isOpen) {
+      if (now - this.#heardAt > CONNECT_MAX_MS) this.#giveUp("SILENT");
       return;
     }
-    if (line.expired > 0) line.expired -= 1;
-    waiting.done?.({ kind: "reply", reply });
+    for (let next = this.#waiting[this.#expired]; next; next = this.#waiting[this.#expired]) {
+      if (now - next.sentAt < timeoutMs) break;
+      this.#expired += 1;
+      lose(next, "TIMEOUT");
+    }
+    const silentSince = Math.max(this.#waiting[0]?.sentAt ?? now, this.#heardAt);
+    if (now - silentSince > silenceMaxMs(timeoutMs)) this.#giveUp("SILENT");
   }
-}
 
-function watchOver(line: Line, timeoutMs: number): void {
-  const now = performance.now();
-  if (!line.isOpen) {
-    if (now - line.heardAt > CONNECT_MAX_MS) giveUp(line, "SILENT");
-    return;
+  /** Returns whether any command ended with the line's error. */
+  loseAll(): boolean {
+    this.isOpen = false;
+    const lost = this.#waiting.splice(0).filter(({ done }) => done !== null);
+    for (const waiting of lost) lose(waiting, this.error);
+    return lost.length > 0;
   }
-  for (let index = line.expired; index < line.waiting.length; index += 1) {
-    const waiting = line.waiting[index];
-    if (waiting === undefined || now - waiting.sentAt < timeoutMs) break;
-    line.expired += 1;
-    lose(waiting, "TIMEOUT");
-  }
-  const [first] = line.waiting;
-  if (first !== undefined && now - Math.max(first.sentAt, line.heardAt) > silenceMaxMs(timeoutMs)) {
-    giveUp(line, "SILENT");
-  }
-}
 
-function giveUp(line: Line, error: string): void {
-  line.error = error;
-  line.isOpen = false;
-  line.socket.destroy();
-}
+  #take(chunk: Uint8Array): void {
+    this.#heardAt = performance.now();
+    const replies = this.#decoder.push(chunk);
+    if (!replies.ok) {
+      this.#giveUp(`${BAD_REPLY}: ${replies.why}`);
+      return;
+    }
+    for (const reply of replies.value) {
+      const waiting = this.#waiting.shift();
+      if (waiting === undefined) {
+        this.#giveUp(`${BAD_REPLY}: an answer to no command`);
+        return;
+      }
+      if (this.#expired > 0) this.#expired -= 1;
+      waiting.done?.({ kind: "reply", reply });
+    }
+  }
 
-/** Returns whether any command ended with the line's error. */
-function loseAll(line: Line): boolean {
-  line.isOpen = false;
-  const lost = line.waiting.splice(0).filter(({ done }) => done !== null);
-  for (const waiting of lost) lose(waiting, line.error);
-  return lost.length > 0;
+  #giveUp(error: string): void {
+    this.error = error;
+    this.isOpen = false;
+    this.socket.destroy();
+  }
 }
 
 export function lose(waiting: Waiting, error: string): void {

@@ -46,103 +46,68 @@ export interface Recorder {
 }
 
 export function createRecorder(write: (line: HistoryLine) => void, now: () => Micros): Recorder {
-  const book: Book = {
-    write,
-    now,
-    processes: 0,
-    operations: 0,
-    inFlight: 0,
-    inFlightWrites: 0,
-    counts: { ok: 0, fail: 0, info: 0 },
+  const counts = { ok: 0, fail: 0, info: 0 };
+  let processes = 0;
+  let operations = 0;
+  let inFlightWrites = 0;
+  const slotAt = (labels: Labels): Slot => {
+    let ownProcess: number | null = null;
+    let underWay: number | null = null;
+    return {
+      start(choice, session, ended) {
+        invariant(underWay === null, "a process has one operation under way");
+        ownProcess ??= ++processes;
+        const process = ownProcess;
+        const op = ++operations;
+        underWay = op;
+        if (isWrite(choice)) inFlightWrites += 1;
+        const at = now();
+        const node = session?.nodeFor?.(choice.f) ?? session?.node;
+        const place = node === undefined ? labels : { ...labels, node };
+        write({ type: "invoke", at, process, op, ...choice, ...place });
+        perform(choice, session, (ending) => {
+          invariant(underWay === op, "an operation is answered once");
+          underWay = null;
+          if (ending.kind === "info") ownProcess = null;
+          counts[ending.kind] += 1;
+          if (isWrite(choice)) inFlightWrites -= 1;
+          const line = endLine(ending, choice, { at: now(), process, op });
+          write(ending.details === undefined ? line : { ...line, details: ending.details });
+          ended(ending);
+        });
+      },
+    };
   };
   const recorderAt = (labels: Labels): Recorder => ({
-    slot: () => new RecordedSlot(book, labels),
+    slot: () => slotAt(labels),
     at: recorderAt,
     phase: (phase) => write({ type: "phase", at: now(), phase }),
     lag: (lagUs) => write({ type: "lag", at: now(), lagUs }),
-    inFlightWrites: () => book.inFlightWrites,
-    inFlight: () => book.inFlight,
-    counts: () => ({ ...book.counts }),
+    inFlightWrites: () => inFlightWrites,
+    inFlight: () => operations - counts.ok - counts.fail - counts.info,
+    counts: () => ({ ...counts }),
   });
   return recorderAt({});
 }
 
-/** What all slots of a recorder share. */
-interface Book {
-  readonly write: (line: HistoryLine) => void;
-  readonly now: () => Micros;
-  processes: number;
-  operations: number;
-  inFlight: number;
-  inFlightWrites: number;
-  readonly counts: Record<Ending["kind"], number>;
+function perform(
+  choice: Choice,
+  session: SystemSession | null,
+  end: (ending: Ending) => void,
+): void {
+  if (session === null) end({ kind: "fail", error: "NOT_CONNECTED" });
+  else if (choice.workload !== undefined) {
+    // The copy keeps the workload's code from changing the history.
+    const call = { f: choice.f, key: choice.key, value: toJson(choice.value) };
+    session.invoke(OWN_OPERATION, [call], end);
+  } else if (choice.f !== "cas") session.invoke(choice.f, argumentsOf(choice), end);
+  else session.invoke(choice.f, argumentsOf(choice), (ending) => end(endingOfCas(ending)));
 }
 
-interface UnderWay {
-  readonly op: number;
-  readonly choice: Choice;
-  readonly ended: (ending: Ending) => void;
-}
-
-class RecordedSlot implements Slot {
-  readonly #book: Book;
-  readonly #place: Labels;
-  #process: number | null = null;
-  #underWay: UnderWay | null = null;
-
-  constructor(book: Book, labels: Labels) {
-    this.#book = book;
-    this.#place = labels;
-  }
-
-  start(choice: Choice, session: SystemSession | null, ended: (ending: Ending) => void): void {
-    invariant(this.#underWay === null, "a process has one operation under way");
-    const book = this.#book;
-    this.#process ??= ++book.processes;
-    book.operations += 1;
-    const op = book.operations;
-    this.#underWay = { op, choice, ended };
-    book.inFlight += 1;
-    if (isWrite(choice)) book.inFlightWrites += 1;
-    const process = this.#process;
-    const at = book.now();
-    const node = session?.nodeFor?.(choice.f) ?? session?.node;
-    const place = node === undefined ? this.#place : { ...this.#place, node };
-    book.write({ type: "invoke", at, process, op, ...choice, ...place });
-    if (session === null) this.#end({ kind: "fail", error: "NOT_CONNECTED" });
-    else if (choice.workload === undefined)
-      session.invoke(choice.f, argumentsOf(choice), this.#answered);
-    else {
-      // The copy keeps the workload's code from changing the history.
-      const call = { f: choice.f, key: choice.key, value: toJson(choice.value) };
-      session.invoke(OWN_OPERATION, [call], this.#answered);
-    }
-  }
-
-  readonly #answered = (ending: Ending): void => {
-    const choice = this.#underWay?.choice;
-    invariant(choice !== undefined, "an operation is answered once");
-    const isCas = choice.workload === undefined && choice.f === "cas";
-    if (!isCas || ending.kind !== "ok") this.#end(ending);
-    else if (ending.value === true) this.#end({ kind: "ok", value: null });
-    else this.#end({ kind: "fail", error: `${ABORTED}: the key held another value` });
-  };
-
-  #end(ending: Ending): void {
-    const book = this.#book;
-    const underWay = this.#underWay;
-    const process = this.#process;
-    invariant(underWay !== null && process !== null, "only what was begun ends");
-    const { op, choice, ended } = underWay;
-    this.#underWay = null;
-    if (ending.kind === "info") this.#process = null;
-    book.counts[ending.kind] += 1;
-    book.inFlight -= 1;
-    if (isWrite(choice)) book.inFlightWrites -= 1;
-    const line = endLine(ending, choice, { at: book.now(), process, op });
-    book.write(ending.details === undefined ? line : { ...line, details: ending.details });
-    ended(ending);
-  }
+function endingOfCas(ending: Ending): Ending {
+  if (ending.kind !== "ok") return ending;
+  if (ending.value === true) return { kind: "ok", value: null };
+  return { kind: "fail", error: `${ABORTED}: the key held another value` };
 }
 
 const UPDATES = ["write", "cas", "append", "delete"];
