@@ -48,7 +48,7 @@ export function recoveryBefore({ faults, from, keptBefore }: Loss): FaultPeriod 
 
 /** The lost writes are a primary's last, and its successor stores new writes but lacks these. */
 function unreplicated(loss: Loss): Found | null {
-  const { lost, kept, from, to, events, faults } = loss;
+  const { lost, kept, from, to, events } = loss;
   const node = lost[0]?.operation.node;
   if (node === undefined || lost.some(({ operation }) => operation.node !== node)) return null;
   const promotions = eventsNamed(events, "promoted");
@@ -64,29 +64,26 @@ function unreplicated(loss: Loss): Found | null {
   // A fault that reached the successor could have taken replicated writes too.
   const mayHaveHitSuccessor = (fault: FaultPeriod): boolean =>
     isDestructive(fault) && (fault.isWide || !hits(fault, node));
-  if (activeIn(faults, from, Math.max(to, resumed.ackedAt)).some(mayHaveHitSuccessor)) return null;
+  if (activeIn(loss, from, Math.max(to, resumed.ackedAt)).some(mayHaveHitSuccessor)) return null;
   const text = `${node} acknowledged writes before they were replicated, as an asynchronous system does by design. ${takeover.host} took over at ${secondsOf(takeover.at)} without them`;
   return { cause: { kind: "unreplicated", text } };
 }
 
 /** Some lost writes were sent and acknowledged during a fault, and no other fault explains them. */
 function unstored(loss: Loss): Found | null {
-  const { faults, from, keptAfter, events } = loss;
-  const active = activeIn(faults, from, keptAfter);
+  const { from, keptAfter } = loss;
+  const active = activeIn(loss, from, keptAfter);
   const fault = active.find((candidate) => lostDuring(candidate, loss) > 0);
   if (fault === undefined || keptAfter === Infinity || fault.effect === "damage") return null;
   if (active.some((other) => other !== fault && isDestructive(other))) return null;
-  const hasFailedOver = eventsNamed(events, "promoted").some(
-    ({ at }) => at >= fault.at && at <= keptAfter,
-  );
-  if (hasFailedOver) return null;
+  if (hasEvent(loss, "promoted", fault.at, keptAfter)) return null;
   const text = `writes are acknowledged before they are stored, and dropped if storing fails. Of these, ${grouped(lostDuring(fault, loss))} were sent and acknowledged during the fault`;
   return { cause: { kind: "unstored", text }, fault };
 }
 
 /** The loss begins with an unbroken run of the last writes before a crash or a power loss. */
 function notYetDurable(loss: Loss): Found | null {
-  const { lost, kept, from, keptBefore, faults, events } = loss;
+  const { lost, kept, from, keptBefore, keptAfter, faults } = loss;
   const fault = faults.find((candidate) => isDestructive(candidate) && candidate.until >= from);
   if (fault === undefined || (fault.effect !== "crash" && fault.effect !== "power")) return null;
   const endedAt = endOfTarget(fault, loss);
@@ -95,15 +92,10 @@ function notYetDurable(loss: Loss): Found | null {
   if (last.some(({ operation }) => !hits(fault, operation.node))) return null;
   if (recoveryBefore(loss) !== undefined || lostDuring(fault, loss) > 0) return null;
   // After a failover, the writes may be safe on the disk of the former primary.
-  const hasFailedOver = eventsNamed(events, "promoted").some(
-    ({ at }) => at >= from && at <= loss.keptAfter,
-  );
-  if (hasFailedOver && !fault.isWide) return null;
+  if (hasEvent(loss, "promoted", from, keptAfter) && !fault.isWide) return null;
   const which = last.length === lost.length ? "They" : `The first ${grouped(last.length)}`;
   if (fault.effect === "power") {
-    const hasTorn = eventsNamed(events, "torn").some(
-      ({ at }) => at >= fault.at && at <= loss.keptAfter,
-    );
+    const hasTorn = hasEvent(loss, "torn", fault.at, keptAfter);
     const doubt = hasTorn ? ", unless recovery discards intact records along with a torn one" : "";
     const text = `writes are acknowledged before they are synced to disk${doubt}. ${which} were the last before the power loss`;
     return { cause: { kind: "unsynced", text }, fault };
@@ -113,11 +105,11 @@ function notYetDurable(loss: Loss): Found | null {
   return { cause: { kind: "in-memory", text }, fault };
 }
 
-function activeIn(
-  faults: readonly FaultPeriod[],
-  from: Micros,
-  to: Micros,
-): readonly FaultPeriod[] {
+function hasEvent({ events }: Loss, what: "promoted" | "torn", from: Micros, to: Micros): boolean {
+  return eventsNamed(events, what).some(({ at }) => at >= from && at <= to);
+}
+
+export function activeIn({ faults }: Loss, from: Micros, to: Micros): readonly FaultPeriod[] {
   return faults.filter(({ at, until }) => at <= to && until >= from);
 }
 

@@ -13,7 +13,7 @@ import {
   type Observed,
   SAME_INCIDENT_US,
 } from "./incidents.ts";
-import { causeOfLoss, isDestructive, type Loss, recoveryBefore } from "./loss-causes.ts";
+import { activeIn, causeOfLoss, isDestructive, type Loss, recoveryBefore } from "./loss-causes.ts";
 
 export function lossesIn(seen: Observed): readonly Incident[] {
   const writes = checkWrites(seen.operations)
@@ -62,13 +62,12 @@ function hasStoppedStoring({ faults, lost, to, keptAfter }: Loss): boolean {
   return keptAfter === Infinity && faults.every(({ until }) => until < to);
 }
 
-function nearestFault({ faults, from, to, keptBefore, keptAfter }: Loss): FaultPeriod | undefined {
-  const overlapping = (start: Micros, end: Micros): readonly FaultPeriod[] =>
-    faults.filter(({ at, until }) => at <= end && until >= start);
+function nearestFault(loss: Loss): FaultPeriod | undefined {
+  const { from, to, keptBefore, keptAfter } = loss;
   return (
-    overlapping(from, keptAfter).find(isDestructive) ??
-    overlapping(from, to)[0] ??
-    overlapping(keptBefore, keptAfter)[0]
+    activeIn(loss, from, keptAfter).find(isDestructive) ??
+    activeIn(loss, from, to)[0] ??
+    activeIn(loss, keptBefore, keptAfter)[0]
   );
 }
 

@@ -9,6 +9,7 @@
 
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { crc32 } from "node:zlib";
+import type { Parsed } from "../../record/parse.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";
 import {
   type DiskPage,
@@ -128,15 +129,9 @@ export function readDisk(disk: DiskBytes): DiskImage {
       "Check that this is a host's disk file, and that it was copied completely.",
     );
   }
-  const parsed = parseSuperblock(slot.json);
-  if (!parsed.ok) {
-    throw badDisk(
-      `invalid superblock: ${parsed.why}`,
-      "Compare it with docs/internals/protocol/disk-format.md.",
-    );
-  }
-  const { cluster, host, blocksPerExtent } = parsed.value;
-  const vms = parsed.value.vms.map((vm) => readVm(disk, vm, blocksPerExtent));
+  const superblock = validated(parseSuperblock(slot.json), "superblock");
+  const { cluster, host, blocksPerExtent } = superblock;
+  const vms = superblock.vms.map((vm) => readVm(disk, vm, blocksPerExtent));
   return { kind: "formatted", cluster, host, blocksPerExtent, vms };
 }
 
@@ -163,7 +158,7 @@ function readVm(disk: DiskBytes, vm: DiskVm, blocksPerExtent: number): VmImage {
   const [inForce] = slots;
   return {
     vm: vm.vm,
-    page: inForce === undefined ? null : pageOf(inForce.json, vm.vm),
+    page: inForce ? validated(parsePage(inForce.json), `metadata page of ${vm.vm}`) : null,
     hasCorruptPage: slots.length < written.length,
     volumes: vm.volumes.map((volume) => ({
       ...volume,
@@ -173,14 +168,11 @@ function readVm(disk: DiskBytes, vm: DiskVm, blocksPerExtent: number): VmImage {
   };
 }
 
-function pageOf(json: string, vm: string): DiskPage {
-  const parsed = parsePage(json);
+/** The record's checksum is valid, so an invalid one is not a torn write. */
+function validated<Value>(parsed: Parsed<Value>, record: string): Value {
   if (parsed.ok) return parsed.value;
-  // The checksum is valid, so this is not a torn write.
-  throw badDisk(
-    `invalid metadata page of ${vm}: ${parsed.why}`,
-    "Compare it with docs/internals/protocol/disk-format.md.",
-  );
+  const hint = "Compare it with docs/internals/protocol/disk-format.md.";
+  throw badDisk(`invalid ${record}: ${parsed.why}`, hint);
 }
 
 /** Null: not valid. */

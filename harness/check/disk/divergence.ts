@@ -85,7 +85,7 @@ export function auditImages(
     volumes,
     damage: [...metadataDamage("left", left.image), ...metadataDamage("right", right.image)],
     compared: sum(({ compared }) => compared),
-    isSplit: areBothSole(left.image, right.image),
+    isSplit: soleVms(left.image).some((vm) => soleVms(right.image).includes(vm)),
     changed: {
       left: sum(({ changed }) => changed.left),
       right: sum(({ changed }) => changed.right),
@@ -110,25 +110,21 @@ function compareDisks(left: ReadDisk, right: ReadDisk): readonly VolumeFigures[]
   const [first, second] = [left.image, right.image].filter((image) => image.kind === "formatted");
   if (first === undefined) return [];
   if (second !== undefined) checkSameShape(first, second);
-  const perExtent = first.blocksPerExtent;
-  return first.vms.flatMap((vm) => compareVms(copyOn(left, vm), copyOn(right, vm), perExtent));
+  return first.vms.flatMap((vm) => {
+    const one = copyOn(left, vm);
+    const other = copyOn(right, vm);
+    return one.vm.volumes.flatMap((volume) => {
+      const twin = other.vm.volumes.findLast((it) => it.volume === volume.volume);
+      if (twin === undefined) return [];
+      return compareVolume({ ...one, volume }, { ...other, volume: twin }, first.blocksPerExtent);
+    });
+  });
 }
 
 /** A blank disk has an empty copy of every VM. */
-function copyOn({ disk, image }: ReadDisk, wanted: VmImage): OnDisk {
+function copyOn({ disk, image }: ReadDisk, wanted: VmImage): Omit<CopySide, "volume"> {
   const vm = image.kind === "blank" ? undefined : image.vms.find((vm) => vm.vm === wanted.vm);
   return vm === undefined ? { disk: NO_BYTES, vm: blankOf(wanted) } : { disk, vm };
-}
-
-type OnDisk = Omit<CopySide, "volume">;
-
-function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly VolumeFigures[] {
-  const others = new Map(right.vm.volumes.map((volume) => [volume.volume, volume]));
-  return left.vm.volumes.flatMap((volume) => {
-    const other = others.get(volume.volume);
-    if (other === undefined) return [];
-    return compareVolume({ ...left, volume }, { ...right, volume: other }, perExtent);
-  });
 }
 
 function blankOf(vm: VmImage): VmImage {
@@ -162,14 +158,9 @@ function shapeOf({ vms, blocksPerExtent }: Formatted): string {
   return `${blocksPerExtent}; ${shapes.sort().join("; ")}`;
 }
 
-function areBothSole(left: DiskImage, right: DiskImage): boolean {
-  if (left.kind !== "formatted" || right.kind !== "formatted") return false;
-  const sole = new Set(soleVms(left));
-  return soleVms(right).some((vm) => sole.has(vm));
-}
-
-function soleVms({ vms }: Formatted): readonly string[] {
-  return vms.filter(({ page }) => page?.right === "sole").map(({ vm }) => vm);
+function soleVms(image: DiskImage): readonly string[] {
+  if (image.kind === "blank") return [];
+  return image.vms.filter(({ page }) => page?.right === "sole").map(({ vm }) => vm);
 }
 
 function worstWay(volumes: readonly VolumeFigures[]): Divergence["way"] {

@@ -9,6 +9,7 @@ import type { Damage, FileDamage } from "../../record/members.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { escapeControls } from "../../support/input/escape.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
+import { groupBy } from "../shared/stats.ts";
 import { counted } from "../shared/wording.ts";
 import { SQLITE_ADVICE, type UnflushedStore, unflushedStores } from "./unflushed.ts";
 
@@ -143,8 +144,7 @@ function placeOf({ volume, members, isLayer }: DamagedFile): string {
 }
 
 function describeFiles(files: readonly DamagedFile[]): readonly string[] {
-  return distinct(files.map(placeOf)).map((place) => {
-    const own = files.filter((file) => placeOf(file) === place);
+  return [...groupBy(files, placeOf)].map(([place, own]) => {
     const kinds = Object.entries(MISSING).flatMap(([damage, words]) => {
       const ofKind = own.filter((file) => file.damage === damage);
       const logs = distinct(ofKind.filter(isSqliteLog).map(({ path }) => path));
@@ -193,8 +193,7 @@ export function describeLostFiles(
   const losses = gone.filter(
     ({ volume }) => finding?.files.some((file) => file.volume === volume) !== true,
   );
-  const warnings = distinct(losses.map(({ volume }) => volume)).map((name) => {
-    const own = losses.filter(({ volume }) => volume === name);
+  const warnings = [...groupBy(losses, ({ volume }) => volume)].map(([name, own]) => {
     const { members = [], path: example = "" } = own[0] ?? {};
     return escapeControls(
       `The failover lost or emptied at least ${counted(own.length, "file")} written under load to the volume ${name} of ${members.join(", ")}, such as ${example}. If they matter, add a read for them to the request file, and fsync each file and its folder before the reply.`,

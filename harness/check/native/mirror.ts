@@ -9,14 +9,12 @@
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { AcknowledgedWrite } from "../durability/read-back.ts";
-import { byTime } from "../recovery/gaps.ts";
+import { bySpan, byTime, type Gap } from "../recovery/gaps.ts";
 import type { GuestTrouble } from "./guest-exits.ts";
 import { guestStarts } from "./guest-starts.ts";
 import { describeUnreachedGuest } from "./unreached-guest.ts";
 
-interface Period {
-  readonly from: Micros;
-  readonly to: Micros;
+interface Period extends Gap {
   readonly bytes: number;
 }
 
@@ -75,22 +73,20 @@ function bypassesMirror({ periods, writes, isLast }: Boot): boolean {
 
 function bootsOf(events: readonly RunEvent[], all: readonly AcknowledgedWrite[]): readonly Boot[] {
   const starts = guestStarts(events);
-  const reports = events.filter((event) => isEvent(event, "guest-io"));
+  const reports = events
+    .filter((event) => isEvent(event, "guest-io"))
+    .map(({ source, at, spanUs, bytes }) => ({ source, from: at - spanUs, to: at, bytes }));
   const writeBacks = eventsNamed(events, "written-back");
-  const reportsDuring = byTime(
-    reports,
-    ({ at, spanUs }) => at - spanUs,
-    ({ at }) => at,
-  );
+  const reportsDuring = bySpan(reports);
   const ackedDuring = byTime(all, ({ ackedAt }) => ackedAt);
   const boots = starts.map((start, index) => {
     const end = starts[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     // The run's own write-back is no flush of the program.
     const { at: from } = writeBacks.findLast(({ at }) => at > start.at && at < end) ?? start;
     const isDuring = (at: Micros): boolean => at > from && at < end;
-    const periods = reportsDuring(from, end)
-      .filter(({ source, at }) => source === start.source && isDuring(at))
-      .map(({ at, spanUs, bytes }) => ({ from: at - spanUs, to: at, bytes }));
+    const periods = reportsDuring(from, end).filter(
+      ({ source, to }) => source === start.source && isDuring(to),
+    );
     const idle = idleSpansOf(periods);
     const writes = ackedDuring(from, end).filter(({ ackedAt }) => isDuring(ackedAt));
     const unmirrored = writes.filter(
@@ -98,7 +94,7 @@ function bootsOf(events: readonly RunEvent[], all: readonly AcknowledgedWrite[])
         idle.some(({ from, to }) => from <= invokedAt && ackedAt <= to) &&
         // In a split brain, the other host may have taken a write.
         !reportsDuring(invokedAt, ackedAt).some(
-          ({ at, spanUs, bytes }) => bytes > 0 && at - spanUs < ackedAt && invokedAt < at,
+          ({ from, to, bytes }) => bytes > 0 && from < ackedAt && invokedAt < to,
         ),
     );
     return { periods, writes, unmirrored, isLast: index === starts.length - 1 };

@@ -47,12 +47,8 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
  * brain, and is discarded without a command.
  */
 function isStaleSnapshot({ host, n, from }: SolePeriod, events: readonly RunEvent[]): boolean {
-  return events.some(
-    (event) =>
-      event.at < from &&
-      event.source === `host ${host}` &&
-      event.what === "page" &&
-      Number(event.n) > n,
+  return eventsNamed(events, "page").some(
+    (page) => page.at < from && page.source === `host ${host}` && Number(page.n) > n,
   );
 }
 
@@ -62,13 +58,9 @@ function hasReportedSplit(
   since: Micros,
   events: readonly RunEvent[],
 ): boolean {
-  return events.some(
-    ({ source, what, derived, at }) =>
-      source === `host ${host}` &&
-      what === "state" &&
-      derived === "split-brain" &&
-      at >= since &&
-      at <= until,
+  return eventsNamed(events, "state").some(
+    ({ source, derived, at }) =>
+      source === `host ${host}` && derived === "split-brain" && at >= since && at <= until,
   );
 }
 

@@ -11,7 +11,6 @@
  * the host uses it after all.
  */
 
-import type { StoredEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../shared/events.ts";
 
@@ -47,25 +46,27 @@ export function grantedRights(events: readonly RunEvent[]): readonly Right[] {
 
 function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
   const { host, gen } = right;
+  const isOwnClaim = (event: RunEvent, state: string): boolean =>
+    isClaim(event, state) && event["gen"] === gen;
+  const isSolePage = (event: RunEvent): boolean =>
+    event.what === "page" && event.right === "sole" && event.gen === gen;
   const own = events.filter(
     ({ source, what, process }) =>
       source === `host ${host}` || (source === "harness" && what === "exit" && process === host),
   );
-  const sentAt = own.findIndex((event) => isClaim(event, "sent") && event.gen === gen);
+  const sentAt = own.findIndex((event) => isOwnClaim(event, "sent"));
   // A host that died while claiming may have logged nothing but its exit.
   const diedAt = own.findLastIndex(({ what, at }) => what === "exit" && at <= right.at);
   const afterwards = sentAt >= 0 ? own.slice(sentAt + 1) : diedAt >= 0 ? own.slice(diedAt) : [];
   const endAt = afterwards.findIndex(
-    (event) => event.what === "exit" || (isClaim(event, "cancelled") && event.gen === gen),
+    (event) => event.what === "exit" || isOwnClaim(event, "cancelled"),
   );
   // Receiving a grant is not using it: the disk may fail before it is persisted.
-  const usedAt = afterwards.findIndex((event) => isSolePage(event) && event.gen === gen);
+  const usedAt = afterwards.findIndex(isSolePage);
   if (endAt < 0 || (usedAt >= 0 && usedAt < endAt)) return [right];
   const later = afterwards.slice(endAt + 1);
   const met = later.find(({ what, state }) => what === "session" && state === "open");
-  const use = later.find(
-    (event) => (isClaim(event, "granted") || isSolePage(event)) && event.gen === gen,
-  );
+  const use = later.find((event) => isOwnClaim(event, "granted") || isSolePage(event));
   if (met === undefined) return [right];
   const first = { ...right, until: met.at };
   if (use === undefined) return [first];
@@ -74,13 +75,6 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
   return isAskedAgain && use.what === "claim" ? [first, { ...right, at: use.at }] : [right];
 }
 
-function isSolePage(event: RunEvent): event is StoredEvent<"page"> & { right: "sole" } {
-  return event.what === "page" && event.right === "sole";
-}
-
-function isClaim<State extends string>(
-  event: RunEvent,
-  state: State,
-): event is StoredEvent<"claim"> & { state: State } {
+function isClaim(event: RunEvent, state: string): boolean {
   return event.what === "claim" && event.state === state;
 }

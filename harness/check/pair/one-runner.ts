@@ -16,7 +16,7 @@ import { RECOVERY_HOST } from "../../record/dr.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { describeUnreachedGuest } from "../native/unreached-guest.ts";
-import { nameOf, numberField, textField } from "../shared/events.ts";
+import { isAnnouncement, nameOf, numberField, textField } from "../shared/events.ts";
 import { milliseconds } from "../shared/wording.ts";
 import { notJudged } from "../verdict.ts";
 import { grantedRights, type Right } from "./granted-rights.ts";
@@ -39,6 +39,9 @@ interface Output {
   readonly lastIntakeAt: Micros;
 }
 
+/** A host has announced a boot. */
+type Takeover = { readonly host: string | null; readonly boot: unknown; readonly at: Micros };
+
 /** @throws HarnessError BAD_RECORD for an event without the fields it must have */
 export function checkOneRunner(
   events: readonly RunEvent[],
@@ -46,30 +49,17 @@ export function checkOneRunner(
 ): { readonly check: CheckResult } {
   // The recovery host has generations of its own. `consistent-prefix` checks it against the pair.
   const outputs = outputsOf(events).filter(({ host }) => host !== RECOVERY_HOST);
-  const periods = solePeriods(events);
-  const rights = rightsOf(events, periods);
-  const isSplitExpected = options.isSplitExpected === true;
-  const exemptUntil = (right: Right, output: Output): Micros =>
-    isSplitExpected ? splitUntil(right, output, periods) : Number.NEGATIVE_INFINITY;
-  const check = judge(events, { outputs, rights, exemptUntil });
-  const older =
-    isSplitExpected || check.verdict !== "pass"
-      ? null
-      : (olderBoot(outputs, events) ?? passedOn(outputs, events));
-  return { check: older ?? check };
+  return { check: judge(events, outputs, options.isSplitExpected === true) };
 }
 
 function judge(
   events: readonly RunEvent[],
-  seen: {
-    readonly outputs: readonly Output[];
-    readonly rights: readonly Right[];
-    /** Input accepted until then belongs to one side of an expected split. */
-    readonly exemptUntil: (right: Right, output: Output) => Micros;
-  },
+  outputs: readonly Output[],
+  isSplitExpected: boolean,
 ): CheckResult {
   const name = "one-runner";
-  const { outputs, rights } = seen;
+  const periods = solePeriods(events);
+  const rights = rightsOf(events, periods);
   const conflict = events.find(
     (event) => nameOf(event.source, "switch") !== null && event.what === "byte-conflict",
   );
@@ -79,7 +69,9 @@ function judge(
   }
   for (const output of outputs) {
     for (const right of rights) {
-      const intakeAt = forbiddenIntake(right, output, events, seen.exemptUntil(right, output));
+      // Input accepted until then belongs to one side of an expected split.
+      const exemptUntil = isSplitExpected ? splitUntil(right, output, periods) : -Infinity;
+      const intakeAt = forbiddenIntake(right, output, events, exemptUntil);
       if (intakeAt === undefined) continue;
       const why =
         `host ${output.host} replied in generation ${output.n} to input accepted at ${milliseconds(intakeAt)} ms, ` +
@@ -90,6 +82,11 @@ function judge(
   // The check `mirror` makes such a run unknown.
   if (describeUnreachedGuest(events) !== null) return notJudged(name, "the guest had no client");
   if (outputs.length === 0) return { name, verdict: "unknown", why: "no switch saw an output" };
+  const taken = events
+    .filter(isAnnouncement)
+    .map(({ source, boot, at }): Takeover => ({ host: nameOf(source, "host"), boot, at }));
+  const late = isSplitExpected ? null : (olderBoot(outputs, taken) ?? passedOn(outputs, taken));
+  if (late !== null) return { name, verdict: "fail", why: late };
   const looked = `outputs of ${outputs.length} (generation, host) pairs against ${rights.length} standalone grants`;
   return { name, verdict: "pass", why: `${looked}: no host served after its peer took over` };
 }
@@ -130,11 +127,7 @@ function wasInLockstep(host: string, at: Micros, events: readonly RunEvent[]): b
 /** A diskless host may serve from the standalone host's copy until that host boots the VM. */
 function ownBoot({ host, at }: Right, events: readonly RunEvent[]): Pick<Right, "at" | "until"> {
   const boot = events.find(
-    (event) =>
-      event.at >= at &&
-      event.source === `host ${host}` &&
-      event.what === "vm" &&
-      event.state === "announced",
+    (event) => event.at >= at && event.source === `host ${host}` && isAnnouncement(event),
   );
   return { at: boot?.at ?? Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY };
 }
@@ -151,21 +144,17 @@ function splitUntil(right: Right, output: Output, periods: readonly SolePeriod[]
 }
 
 /** A boot must end every older boot on the other host, even if neither host is standalone. */
-function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
-  const begun = new Map<string, { readonly host: string; readonly at: Micros }>();
-  for (const { source, what, state, boot, at } of events) {
-    const host = what === "vm" && state === "announced" ? nameOf(source, "host") : null;
-    if (host !== null && typeof boot === "string" && !begun.has(boot))
-      begun.set(boot, { host, at });
-  }
+function olderBoot(outputs: readonly Output[], taken: readonly Takeover[]): string | null {
+  const begun = new Map<string, Takeover>();
+  for (const one of taken)
+    if (typeof one.boot === "string" && !begun.has(one.boot)) begun.set(one.boot, one);
   for (const { boot, host, intakes, lastIntakeAt } of outputs) {
     const own = begun.get(boot);
     if (own === undefined) continue;
     for (const newer of begun.values()) {
       if (newer.host === host || newer.at <= own.at || lastIntakeAt <= newer.at) continue;
       const late = intakes.find(({ at }) => at > newer.at)?.at ?? lastIntakeAt;
-      const why = `host ${host} replied to input accepted at ${milliseconds(late)} ms, after host ${newer.host} had rebooted the VM at ${milliseconds(newer.at)} ms`;
-      return { name: "one-runner", verdict: "fail", why };
+      return `host ${host} replied to input accepted at ${milliseconds(late)} ms, after host ${newer.host} had rebooted the VM at ${milliseconds(newer.at)} ms`;
     }
   }
   return null;
@@ -175,11 +164,7 @@ function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): Che
  * After a migration, only the new host may accept input for that boot. Later output may be replayed
  * from the log of the next host, which can accept input just before it reports its takeover.
  */
-function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): CheckResult | null {
-  const taken = events.flatMap(({ source, what, state, boot, at }) => {
-    const host = what === "vm" && state === "announced" ? nameOf(source, "host") : null;
-    return host === null ? [] : [{ host, boot, at }];
-  });
+function passedOn(outputs: readonly Output[], taken: readonly Takeover[]): string | null {
   for (const { boot, host, at: from } of taken) {
     const next = taken
       .filter((intake) => intake.boot === boot && intake.at > from)
@@ -193,8 +178,7 @@ function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): Chec
     const late = intakesOf(false).find(({ saidAt }) => saidAt < until);
     // A host that got the handover late resumes the VM but accepts no input.
     if (late === undefined || intakesOf(true).length === 0) continue;
-    const why = `another host replied to input accepted at ${milliseconds(late.at)} ms, after host ${host} had taken over the VM at ${milliseconds(from)} ms`;
-    return { name: "one-runner", verdict: "fail", why };
+    return `another host replied to input accepted at ${milliseconds(late.at)} ms, after host ${host} had taken over the VM at ${milliseconds(from)} ms`;
   }
   return null;
 }

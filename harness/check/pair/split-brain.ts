@@ -52,11 +52,8 @@ export function checkSplitBrain(found: {
     bothBlocks: counted?.changed.both ?? null,
   };
   const silent = split.sides.flatMap(({ host }) => missingReport(host, events, split));
-  if (silent.length > 0) {
-    const why = `${describe(splitBrain)}; not reported: ${silent.join(", ")}`;
-    return { check: { name: NAME, verdict: "fail", why }, splitBrain };
-  }
-  return { check: judgeCost(splitBrain, audit), splitBrain };
+  const [verdict, remark] = judgeSplit(splitBrain, silent, audit);
+  return { check: { name: NAME, verdict, why: `${describe(splitBrain)}; ${remark}` }, splitBrain };
 }
 
 /** The disks no longer show a resolved split, but a suite may have audited them while it lasted. */
@@ -80,24 +77,19 @@ function untilResynced(side: SplitSide, split: Split, events: readonly RunEvent[
   return { ...side, acknowledged };
 }
 
-function judgeCost(splitBrain: SplitBrain, audit: SplitAudit | null): CheckResult {
-  const why = describe(splitBrain);
-  const idle = splitBrain.sides.filter(({ acknowledged }) => acknowledged === 0);
-  if (idle.length > 0) {
-    const names = idle.map(({ host }) => host).join(" and ");
-    return { name: NAME, verdict: "unknown", why: `${why}; no write was acknowledged by ${names}` };
-  }
-  if (splitBrain.isResolved) {
-    return { name: NAME, verdict: "pass", why: `${why}; reported by both, and resolved` };
-  }
-  if (audit === null) {
-    return { name: NAME, verdict: "unknown", why: `${why}; the disks were not compared` };
-  }
-  const isShown = splitBrain.sides.every(({ blocks }) => (blocks ?? 0) > 0);
-  if (!isShown) {
-    return { name: NAME, verdict: "fail", why: `${why}; the disks do not show both sides` };
-  }
-  return { name: NAME, verdict: "pass", why: `${why}; reported by both` };
+/** @param silent the reports that are missing */
+function judgeSplit(
+  { sides, isResolved }: SplitBrain,
+  silent: readonly string[],
+  audit: SplitAudit | null,
+): readonly [verdict: CheckResult["verdict"], remark: string] {
+  if (silent.length > 0) return ["fail", `not reported: ${silent.join(", ")}`];
+  const idle = sides.filter(({ acknowledged }) => acknowledged === 0).map(({ host }) => host);
+  if (idle.length > 0) return ["unknown", `no write was acknowledged by ${idle.join(" and ")}`];
+  if (isResolved) return ["pass", "reported by both, and resolved"];
+  if (audit === null) return ["unknown", "the disks were not compared"];
+  const isShown = sides.every(({ blocks }) => (blocks ?? 0) > 0);
+  return isShown ? ["pass", "reported by both"] : ["fail", "the disks do not show both sides"];
 }
 
 function describe({ fromMs, sides, bothBlocks }: SplitBrain): string {

@@ -7,7 +7,7 @@
  * A switch forwards a site's clients to the host that it follows: the last one whose announcement
  * of the VM it accepted.
  */
-import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
 import { type DurabilityFigures, durabilityOf, isChecked } from "../durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
 import {
@@ -17,6 +17,7 @@ import {
 } from "../linearizability/linearizability.ts";
 import { nameOf } from "../shared/events.ts";
 import type { Operation } from "../shared/operations.ts";
+import { groupBy } from "../shared/stats.ts";
 import { composeVerdict } from "../verdict.ts";
 import type { SolePeriod, Split } from "./sole-periods.ts";
 
@@ -77,15 +78,6 @@ function lineageOf(
   return hasJoined(right) ? left.host : host;
 }
 
-/** Combines both sides into the worse verdict, with both explanations. */
-function joinSides(
-  name: string,
-  sides: readonly { readonly host: string; readonly check: CheckResult }[],
-): CheckResult {
-  const why = sides.map(({ host, check }) => `side ${host}: ${check.why}`).join("; ");
-  return { name, verdict: composeVerdict(sides.map(({ check }) => check)), why };
-}
-
 /** The operation completed before the split. */
 function isCommon({ end }: Operation, from: Micros): boolean {
   return end.kind === "fail" || (end.kind === "ok" && end.at <= from);
@@ -119,15 +111,18 @@ export function servingHost(
   operations: readonly Served[],
   events: readonly RunEvent[],
 ): (operation: Served) => string | null {
-  const followed = new Map<string, readonly Followed[]>();
-  const switches = new Set(events.flatMap(({ source }) => nameOf(source, "switch") ?? []));
-  for (const name of switches) {
-    const known = followedBy(events.filter(({ source }) => nameOf(source, "switch") === name));
+  const followed = new Map<string | undefined, readonly Followed[]>();
+  for (const [name, own] of groupBy(events, ({ source }) => nameOf(source, "switch") ?? "")) {
+    const known = name === "" ? [] : followedBy(own);
     if (known.length > 0) followed.set(name, known);
   }
-  const switchOf = siteSwitches(operations, [...followed.keys()].sort());
+  const switches = [...followed.keys()].sort();
+  const sites = [...new Set(operations.flatMap(({ site }) => site ?? []))].sort();
+  // Matches sites to switches by name, or else by the order of their names.
+  const switchOf = (site: string | null): string | undefined =>
+    site !== null && followed.has(site) ? site : switches[site === null ? 0 : sites.indexOf(site)];
   return (operation) => {
-    const known = followed.get(switchOf(operation.site) ?? "") ?? [];
+    const known = followed.get(switchOf(operation.site)) ?? [];
     const reset = known.findIndex(({ at, isFresh }) => isFresh && at > operation.invokedAt);
     const before = reset === -1 ? known : known.slice(0, reset);
     return before.findLast(({ at }) => at <= servedAt(operation))?.host ?? null;
@@ -159,20 +154,7 @@ function followedBy(events: readonly RunEvent[]): readonly Followed[] {
   return known;
 }
 
-/** Matches sites to switches by name, or else by the order of their names. */
-function siteSwitches(
-  operations: readonly Served[],
-  switches: readonly string[],
-): (site: string | null) => string | undefined {
-  const sites = new Set(operations.flatMap(({ site }) => site ?? []));
-  const byOrder = [...sites].sort();
-  return (site) => {
-    if (site === null) return switches[0];
-    return switches.includes(site) ? site : switches[byOrder.indexOf(site)];
-  };
-}
-
-/** Checks linearizability separately on each side of the split. */
+/** Checks linearizability separately on each side of the split. The worse verdict decides. */
 export function linearizabilityBySide(
   sides: readonly SplitSide[],
   options: LinearizabilityOptions = {},
@@ -180,7 +162,9 @@ export function linearizabilityBySide(
   const judged = sides.map(({ host, operations }) => {
     return { host, check: judgeLinearizability(operations, options).check };
   });
-  return { check: joinSides("linearizability", judged) };
+  const why = judged.map(({ host, check }) => `side ${host}: ${check.why}`).join("; ");
+  const verdict = composeVerdict(judged.map(({ check }) => check));
+  return { check: { name: "linearizability", verdict, why } };
 }
 
 /**
@@ -196,14 +180,14 @@ export function durabilityBySide(
   const figures = durabilityOf(writes, events);
   const { name, verdict } = figures.check;
   const why = `on both sides, ${figures.check.why}`;
-  if (verdict !== "pass") return { ...figures, check: { name, verdict, why } };
   const judged = new Set(writes.filter(isChecked).map(({ operation }) => operation.op));
   const unseen = sides.filter(({ acknowledged, isGivenUp }) => {
     const own = acknowledged.filter(({ f }) => f !== "delete");
     const count = own.filter(({ op }) => judged.has(op)).length;
     return !isGivenUp && 2 * count < own.length;
   });
-  if (unseen.length === 0) return { ...figures, check: { name, verdict, why } };
+  if (verdict !== "pass" || unseen.length === 0)
+    return { ...figures, check: { name, verdict, why } };
   const hosts = unseen.map(({ host }) => host).join(" and ");
   const doubt = `${why}; that is less than half of the writes acknowledged only by ${hosts}`;
   return { ...figures, check: { name, verdict: "unknown", why: doubt } };

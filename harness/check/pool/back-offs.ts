@@ -9,7 +9,7 @@ import type { Gap } from "../recovery/gaps.ts";
 import { outside } from "../recovery/pauses.ts";
 import { faultsOf, healedAt } from "../shared/events.ts";
 import { guestSpansIn } from "../timeline/guest-time.ts";
-import { hostOf, type PoolPeriod } from "./periods.ts";
+import { hostOf, type PoolPeriod, type PoolRecord } from "./periods.ts";
 
 /** @param firstMs the back-off after a host's first failure; it doubles with each further one */
 export function withoutBackOffs(
@@ -29,10 +29,7 @@ export function withoutBackOffs(
 /** A guest on a host with a fault excuses nothing, since another host should restart it. */
 export function withoutGuestTime(
   periods: readonly PoolPeriod[],
-  {
-    events,
-    hasApplication,
-  }: { readonly events: readonly RunEvent[]; readonly hasApplication?: boolean },
+  { events, hasApplication }: Pick<PoolRecord, "events"> & { readonly hasApplication?: boolean },
 ): readonly PoolPeriod[] {
   const faults = faultsOf(events);
   const spans = guestSpansIn(events, { hasApplication }).flatMap((span) =>

@@ -7,8 +7,7 @@
 import type { HistoryLine, Micros } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";
 import { percentile } from "../shared/stats.ts";
-import type { FaultWindow, Gap } from "./gaps.ts";
-import { joined } from "./gaps.ts";
+import { type FaultWindow, type Gap, joined } from "./gaps.ts";
 import { leastAround } from "./least-around.ts";
 
 /** A write that was acknowledged, or that the client gave up. A refused write has no wait. */

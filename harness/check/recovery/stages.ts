@@ -52,7 +52,7 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   if (survivor === null) return NO_STAGES;
   const own = window.filter((event) => nameOf(event.source, "host") === survivor);
   const grant =
-    own.find((event) => event.what === "page" && event.right === "sole") ??
+    own.find(isSolePage) ??
     window.find(
       (event) => event.what === "token" && event.state === "granted" && event.host === survivor,
     );
@@ -63,8 +63,9 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   const suspected = own.find(
     (event) => isSuspicion(event) && event.at <= (right ?? announced?.at ?? gap.to),
   );
-  const boundaries = withinGap([suspected?.at ?? null, right, announced?.at ?? null], gap);
-  const [detected, decided, started] = boundaries;
+  const started = announced !== undefined && announced.at >= gap.from ? announced.at : null;
+  const decided = boundaryIn(right, started, gap);
+  const detected = boundaryIn(suspected?.at ?? null, decided, gap);
   return {
     detectMs: span(gap.from, detected),
     arbitrateMs: span(detected, decided),
@@ -104,32 +105,23 @@ function bootStagesOf(
 
 /** The first host to go standalone in the window, else the one that announced during the gap. */
 function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
-  const standalone = window.find(
-    (event) =>
-      nameOf(event.source, "host") !== null && event.what === "page" && event.right === "sole",
-  );
+  const standalone = window.find((it) => nameOf(it.source, "host") !== null && isSolePage(it));
   const announced = window.find((event) => isAnnouncement(event) && event.at >= gap.from);
   const chosen = standalone ?? announced;
   return chosen === undefined ? null : nameOf(chosen.source, "host");
 }
 
+const isSolePage = (event: RunEvent): boolean => event.what === "page" && event.right === "sole";
+
 function isSuspicion(event: RunEvent): boolean {
   return event.what === "suspect" || (event.what === "claim" && event.state === "sent");
 }
-
-type Boundaries = readonly [Micros | null, Micros | null, Micros | null];
 
 /**
  * The old host, or a service in front, can still reply after the survivor's first steps. A stage
  * that ended before that reply took none of the downtime; boots.ts checks whether the reply was
  * possible. If the next stage had ended too, the boundary belongs to another incident.
  */
-function withinGap([first, second, third]: Boundaries, gap: Gap): Boundaries {
-  const last = third !== null && third >= gap.from ? third : null;
-  const middle = boundaryIn(second, last, gap);
-  return [boundaryIn(first, middle, gap), middle, last];
-}
-
 function boundaryIn(boundary: Micros | null, next: Micros | null, gap: Gap): Micros | null {
   if (boundary === null || boundary >= gap.from) return boundary;
   return next === null ? null : gap.from;

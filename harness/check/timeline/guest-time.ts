@@ -17,10 +17,8 @@ export interface GuestState {
   readonly since: Micros;
 }
 
-export interface GuestSpan {
+export interface GuestSpan extends Gap {
   readonly host: string;
-  readonly from: Micros;
-  readonly to: Micros;
 }
 
 interface Clients {
