@@ -25,9 +25,7 @@ export interface FilesFinding {
   readonly files: readonly DamagedFile[];
   /** All that the crashes damaged in the same places, with the files of unacknowledged writes. */
   readonly neighbours: readonly FileDamage[];
-  /** The known stores whose volume had no flush while lost writes were acknowledged. */
-  readonly stores: readonly UnflushedStore[];
-  /** Both in sentences. */
+  /** The files, and the known stores that had no flush during lost writes, in sentences. */
   readonly evidence: string;
   readonly advice: string;
 }
@@ -113,7 +111,6 @@ function findingFrom(
   return {
     files,
     neighbours,
-    stores,
     evidence: escapeControls(`${evidence.join(". ")}.`),
     advice: `${advice.join(". ")}.`,
   };
