@@ -32,8 +32,14 @@ await t.test("with one transaction, it passes and says what that is worth", opti
   const cwd = copyOfGuestbook(t, "requests.http");
   const { status, out, err } = await inProject(cwd, `${RUN} --failovers 2`);
   t.equal(status, 0, "exit status", { out, err });
-  t.match(checksOf(latestVerdict(cwd)), {
-    atomicity: /^pass: none half done: cards and entries have/,
+  const verdict = latestVerdict(cwd);
+  t.match(checksOf(verdict), {
+    durability: /^pass: ([\d,]+) of \1 .* none missing from cards and entries$/,
+    atomicity: /^pass: .* none half done in "cards" and "entries"/,
+  });
+  t.match(verdict.coverage, {
+    write: [{ request: "POST http://app:8080/entries", at: "requests.http:2" }],
+    reads: [{ tables: ["cards", "entries"].map((name) => ({ name, isById: true })) }],
   });
   t.match(out.replaceAll(/\s+/g, " "), /aimed 1 failover .* under 95 % of random failovers/);
 });
