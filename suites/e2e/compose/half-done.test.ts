@@ -35,7 +35,7 @@ await t.test("with one transaction, it passes and says what that is worth", opti
   const verdict = latestVerdict(cwd);
   t.match(checksOf(verdict), {
     durability: /^pass: ([\d,]+) of \1 .* none missing from cards and entries$/,
-    atomicity: /^pass: .* none half done in "cards" and "entries"/,
+    atomicity: /^pass: .* none half done in "cards", "entries"/,
   });
   t.match(verdict.coverage, {
     write: [{ request: "POST http://app:8080/entries", at: "requests.http:2" }],
