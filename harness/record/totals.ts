@@ -5,7 +5,16 @@
  */
 import * as v from "valibot";
 
-const TALLY_KINDS = ["start", "proof", "repeat", "outage", "load", "late", "end"] as const;
+const TALLY_KINDS = [
+  "start",
+  "proof",
+  "repeat",
+  "outage",
+  "recovery",
+  "load",
+  "late",
+  "end",
+] as const;
 const MEASURES = [
   "stated",
   "rows",
@@ -13,6 +22,7 @@ const MEASURES = [
   "sum",
   "filled",
   "weighted",
+  "shared",
   "digest",
   "lowest",
   "highest",
@@ -23,7 +33,8 @@ export interface Tally {
   /**
    * What came before it. `start`: anything, so it only begins a period; the last one begins the run.
    * `proof`: requests of one kind, and no fault. `repeat`: a request that was sent again. `outage`: a
-   * part of the load. `load`: the rest of it. `late`: new writes after the faults. `end`: the rest of the run.
+   * part of the load. `recovery`: the same, but writes were under way. `load`: the rest of it.
+   * `late`: new writes after the faults. `end`: the rest of the run.
    */
   readonly after: (typeof TALLY_KINDS)[number];
   /** The writes that have come further: an id, and its acknowledged and its sent requests. */
@@ -42,6 +53,7 @@ export interface RecordedTotal {
   /**
    * `stated`: a `@total`. `plain`: the rows without the id of a write. `weighted`: a sum that depends
    * on the row of each number. `digest`: a sum of hashes, for how often each value occurs.
+   * `shared`: the sum of the rows without an id, in a table that has others too.
    */
   readonly measure: (typeof MEASURES)[number];
   /** One for each tally: by how much it has moved since the one before. */

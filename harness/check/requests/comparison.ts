@@ -237,7 +237,17 @@ function termsOf({ notes, ignores, table }: TableRead, yardsticks: readonly Yard
   // A line for the table `audit` is none for the table `audit.log`.
   const own = ignores?.filter((name) => table === undefined || isWithin(name, table));
   const ignored = new Map<string, boolean>();
+  const whole = yardsticks.at(-1);
+  const passesOn = (path: string): boolean =>
+    Boolean(notes.restless?.includes(path) || notes.passing?.some((it) => isWithin(path, it)));
   return {
+    isConstant: (path, value) =>
+      whole !== undefined &&
+      whole.varying.has(path) &&
+      !passesOn(path) &&
+      whole
+        .commonAt(path)
+        .some((it) => it.kind === "value" && it.text === value.text && it.least === it.most),
     varies: (path) => varying.has(path) || Boolean(notes.passing?.some((it) => isWithin(path, it))),
     ignores(path) {
       const isLeftOut =
@@ -247,8 +257,7 @@ function termsOf({ notes, ignores, table }: TableRead, yardsticks: readonly Yard
       ignored.set(path, isLeftOut);
       return isLeftOut;
     },
-    passesOn: (path) =>
-      Boolean(notes.restless?.includes(path) || notes.passing?.some((it) => isWithin(path, it))),
+    passesOn,
     label: (path) => (table === undefined ? path : nameOfPath(path, table)),
     noun: table === undefined ? "item" : "row",
   };

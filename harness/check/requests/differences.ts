@@ -33,6 +33,8 @@ export interface Difference {
 export interface Terms {
   /** Whether the values at a path differ from write to write, at any stage. */
   varies(path: string): boolean;
+  /** Whether every whole write has this value equally often, beside others that vary. */
+  isConstant(path: string, value: Trait): boolean;
   ignores(path: string): boolean;
   /** Whether a write may gain or lose it through other writes or readings. */
   passesOn(path: string): boolean;
@@ -101,8 +103,10 @@ function ofCount(path: string, given: Case): Contrast {
 function hasOtherValues(path: string, given: Case, hasGrown: boolean): boolean {
   const { answer, yardstick } = given;
   const varies = given.varies(path);
-  const isRequired = ({ kind }: Trait): boolean =>
-    kind === "value" ? !varies : ["filled", "ids", "sent"].includes(kind);
+  const isRequired = (trait: Trait): boolean =>
+    trait.kind === "value"
+      ? !varies || given.isConstant(path, trait)
+      : ["filled", "ids", "sent"].includes(trait.kind);
   const lacks = (trait: Trait, least: number): boolean => timesIn(answer, path, trait) < least;
   if (lacks(FILLED, given.floorOf(path, FILLED))) return true;
   if (yardstick.commonAt(path).some((it) => isRequired(it) && lacks(it, it.least))) return true;

@@ -67,7 +67,9 @@ function remedyFor(
   if (first?.check === "atomicity") return `${REMEDIES.transaction}${log}`;
   if (findings.some((finding) => hasStalled(finding, totals))) return REMEDIES.stalled;
   if (files !== undefined) return `${files.evidence} ${files.advice}`;
-  return findings.some(({ kind }) => kind === "floor") ? REMEDIES.otherRows : REMEDIES.unexplained;
+  return findings.some(({ kind }) => kind === "floor" || kind === "fall")
+    ? REMEDIES.otherRows
+    : REMEDIES.unexplained;
 }
 
 export function storiesOfTotals(

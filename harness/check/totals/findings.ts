@@ -9,7 +9,7 @@ import { stagesIn } from "../requests/readings.ts";
 import { groupBy } from "../shared/stats.ts";
 import { type Counted, deviationsIn, equationOf, gainOf, isOpen, restOf } from "./equations.ts";
 import { outagesOf } from "./outages.ts";
-import { isAmount, type Total, talliesOfRun } from "./steps.ts";
+import { isAmount, startOf, type Total, talliesOfRun } from "./steps.ts";
 import {
   keyOf,
   mainOf,
@@ -38,8 +38,8 @@ export interface Evidence {
 export interface Finding {
   readonly table: Table;
   readonly total: Total;
-  /** `floor`: it has less than it must keep. `outage`: it was wrong for a while. */
-  readonly kind: "sum" | "floor" | "outage";
+  /** `floor`: it has less than it must keep. `fall`: it had for a while. `outage`: it was wrong for a while. */
+  readonly kind: "sum" | "floor" | "fall" | "outage";
   readonly expected: number;
   /** How many writes it is beyond the expected value. 0 if that cannot be said. */
   readonly writes: number;
@@ -84,16 +84,26 @@ function countedOf(
   return { progress, ageMs, least: mayBeLost ? 0 : least, most, isLoose, promised };
 }
 
-/** A table keeps the rows that no write accounts for. One that varies gains a row with each write. */
-function floorOf(table: Table, evidence: Evidence, whole: number): readonly Finding[] {
+/**
+ * A table keeps the rows that no write accounts for. One that varies gains a row with each write.
+ * @param from it must not fall at any tally from this one on
+ */
+function floorOf(
+  table: Table,
+  evidence: Evidence,
+  whole: number,
+  from: number,
+): readonly Finding[] {
   const { others: total, allows, read, name } = table;
   if (total === undefined || table.exact.includes(total)) return [];
-  const isUneven = total.steps === undefined && !evidence.tables.has(keyOf(read.name, name));
-  const hasRowEach = isUneven && total.proofMoves.every(({ move, writes }) => move >= writes);
-  const expected = hasRowEach && allows.lossMs === undefined ? whole : 0;
-  const mayLose = (allows.lossMs ?? 0) > (isUneven ? 0 : LOSS_MAX_MS);
-  if (total.moved >= expected || mayLose) return [];
-  return [{ table, total, kind: "floor", expected, writes: 0, check: "durability" }];
+  const varies = total.steps === undefined && !evidence.tables.has(keyOf(read.name, name));
+  const hasRowEach = varies && table.isUneven;
+  if ((allows.lossMs ?? 0) > (varies ? 0 : LOSS_MAX_MS)) return [];
+  const finding = { table, total, writes: 0, check: "durability" } as const;
+  const expected = hasRowEach ? whole : 0;
+  if (total.moved < expected) return [{ ...finding, kind: "floor", expected }];
+  const fall = hasRowEach ? Math.min(0, ...total.moves.slice(from)) : 0;
+  return fall < 0 ? [{ ...finding, kind: "fall", expected: total.moved - fall }] : [];
 }
 
 /**
@@ -142,19 +152,27 @@ export function findingsOf(
     strict.filter(({ isLate }) => !isLate),
   );
   const sent = talliesOfRun(recorded).flatMap((tally) => tally.writes);
-  const writes = [
-    ...new Map(sent.map(([id, acknowledged, sent]) => [id, { acknowledged, sent }])),
-  ].map(([id, progress]) =>
-    countedOf(progress, evidence.writes.get(id), settled.get(id), reads[0]?.allows?.wholeLossMs),
+  const wholeLossMs = reads[0]?.allows?.wholeLossMs;
+  const counted = new Map(
+    sent.map(([id, acknowledged, sent]) => [
+      id,
+      countedOf({ acknowledged, sent }, evidence.writes.get(id), settled.get(id), wholeLossMs),
+    ]),
   );
+  const writes = [...counted.values()];
   const openIn = (totals: readonly Total[]): readonly Counted[] =>
     writes.filter(
       (it) => it.least < it.most && !it.isLoose && totals.some((total) => gainOf(total, it) !== 0),
     );
   const whole = writes.filter(({ least }) => least === requestCount).length;
+  // A write that is lost takes its rows along.
+  const isComplete = sent.every(
+    ([id, acknowledged]) => acknowledged === 0 || (counted.get(id)?.least ?? 0) >= acknowledged,
+  );
+  const from = isComplete ? startOf(recorded) + 1 : recorded.tallies.length;
   const findings = [
     ...ofSums(summed, writes, openIn(summed.flatMap(({ exact }) => exact)), recorded),
-    ...tables.flatMap((table) => floorOf(table, evidence, whole)),
+    ...tables.flatMap((table) => floorOf(table, evidence, whole, from)),
   ];
   const mayLose = writes.some(({ least, promised }) => least < promised);
   const table = tables.find(({ exact }) => broken && exact.includes(broken));

@@ -21,9 +21,13 @@ interface Period {
 /** Sums of fractions are exact to about this share. */
 const ROUNDING = 1e-10;
 
+export function hasFractions({ moves }: RecordedTotal): boolean {
+  return !moves.every(Number.isSafeInteger);
+}
+
 /** How far a total may be from a sum of this size. Only fractions round. */
-export function toleranceOf({ moves }: RecordedTotal, size: number): number {
-  return moves.every(Number.isSafeInteger) ? 0.01 : ROUNDING * Math.max(1, Math.abs(size));
+export function toleranceOf(total: RecordedTotal, size: number): number {
+  return hasFractions(total) ? ROUNDING * Math.max(1, Math.abs(size)) : 0.01;
 }
 
 export function stepOf({ steps }: Pick<Total, "steps">, kind: number | string): number {

@@ -3,7 +3,7 @@ import type { ReadAllowances, ReadDescription } from "../../record/request-detai
 import type { RecordedTotals } from "../../record/totals.ts";
 import { allowancesFor, isIgnored } from "../requests/tables.ts";
 import { groupBy } from "../shared/stats.ts";
-import { isAmount, stepOf, type Total, totalsOf } from "./steps.ts";
+import { hasFractions, isAmount, stepOf, type Total, totalsOf } from "./steps.ts";
 
 /** What is needed of a read that has totals. */
 export type TotalsRead = Pick<ReadDescription, "name" | "at" | "allows" | "ignores">;
@@ -22,6 +22,8 @@ export interface Table {
   readonly isById: boolean;
   /** Its rows that no write accounts for. They must not become fewer. */
   readonly others: Total | undefined;
+  /** Each write adds some of those, but not always as many. */
+  readonly isUneven: boolean;
 }
 
 const ORDER = ["stated", "rows", "plain", "sum", "filled", "weighted", "digest"];
@@ -53,6 +55,19 @@ function isPosition(sum: Total, keys: readonly Total[], { tallies }: RecordedTot
   return sum.measure === "sum" && sum.moved !== 0 && keys.some(follows);
 }
 
+function isVarying(total: Total | undefined): total is Total {
+  return total !== undefined && total.steps === undefined;
+}
+
+/** A table's key is its first column whose highest number has risen by one with each row. */
+function keyIn(totals: readonly Total[], { tallies }: RecordedTotals): Total | undefined {
+  const rows = find(totals, "rows");
+  const isSerial = ({ measure, moves }: Total): boolean =>
+    measure === "highest" &&
+    tallies.every(({ after }, at) => after !== "proof" || moves[at] === rows?.moves[at]);
+  return rows?.proofMoves.some(({ move }) => move > 0) ? totals.find(isSerial) : undefined;
+}
+
 function find(totals: readonly Total[], wanted: Total["measure"]): Total | undefined {
   return totals.find(({ measure }) => measure === wanted);
 }
@@ -78,11 +93,21 @@ function tableOf(
   // Further rows, such as that of a new day, bring values that no write accounts for.
   const hasFurther = others !== undefined && isFixed(others) && others.moved !== 0;
   const positions = figures.filter((it) => isPosition(it, keys, recorded)).map((it) => it.column);
+  const beside = ({ column }: Total, measure: Total["measure"]): Total | undefined =>
+    totals.find((it) => it.column === column && it.measure === measure);
+  const bearsFurther = (total: Total): boolean =>
+    isById
+      ? total.measure === "sum" && moves(beside(total, "shared"))
+      : total.measure !== "weighted" && moves(total);
+  // New rows whose fractions creep upward, as times do, may differ by less than their sum can show.
+  const creeps = (total: Total): boolean =>
+    moves(rows) && hasFractions(total) && isVarying(beside(total, "highest"));
+  const isSumOf = (total: Total): boolean => ["sum", "weighted"].includes(total.measure);
   const isExact = (total: Total): boolean =>
     total.steps !== undefined &&
-    !(hasFurther && (isById || !moves(total))) &&
+    (!hasFurther || bearsFurther(total)) &&
     (total !== plain || moves(plain)) &&
-    !(positions.includes(total.column) && ["sum", "weighted"].includes(total.measure));
+    !(isSumOf(total) && (positions.includes(total.column) || creeps(total)));
   const exact = (isTouched ? figures.filter(isExact) : []).sort(
     (left, right) => ORDER.indexOf(left.measure) - ORDER.indexOf(right.measure),
   );
@@ -96,15 +121,14 @@ function tableOf(
     isTouched,
     isById,
     others: moves(others) ? undefined : others,
+    isUneven: isVarying(others) && others.proofMoves.every(({ move, writes }) => move >= writes),
   };
 }
 
 /** Leaves out those that never moved, are ignored, or could not be read at the end. */
 export function tablesIn(recorded: RecordedTotals, reads: readonly TotalsRead[]): readonly Table[] {
   const groups = [...groupBy(totalsOf(recorded), ({ read, name }) => keyOf(read, name)).values()];
-  const keys = groups
-    .filter((totals) => find(totals, "rows")?.proofMoves.some(({ move }) => move > 0))
-    .flatMap((totals) => totals.filter(({ measure }) => measure === "highest"));
+  const keys = groups.flatMap((totals) => keyIn(totals, recorded) ?? []);
   return groups.flatMap((group) => {
     const read = reads.find((it) => it.name === group[0]?.read);
     const isFailed = recorded.errors.some((error) => error.read === read?.name);

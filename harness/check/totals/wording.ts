@@ -49,6 +49,8 @@ export function describeFinding(finding: Finding, { stores }: RecordedTotals): s
   const label = labelOf(total);
   if (kind === "outage")
     return `${label} was wrong from one outage to the next, and a later error made up for it`;
+  if (kind === "fall")
+    return `${label} has lost at least ${counted(expected - moved, "row")} during the run, which no write deletes`;
   if (kind === "floor" && expected > 0)
     return `${label} has gained ${counted(moved, "row")}, but each of ${grouped(expected)} writes adds at least one`;
   if (kind === "floor") {

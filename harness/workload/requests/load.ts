@@ -125,10 +125,14 @@ export class RequestLoad {
       recorder,
       choiceOf: (id) => this.#choiceOf(id),
       lockMs: Math.max(DRAIN_MS, this.#drainMs),
-      onFailed: () => this.#suspects?.onFailed(),
+      onFailed: () => {
+        this.#suspects?.onFailed();
+        void this.#totals?.readIfRecovered(false);
+      },
       onAcknowledged: () => {
         this.#suspects?.onAcknowledged();
         void this.#own.readFloors(this.#writer.acknowledged);
+        void this.#totals?.readIfRecovered(true);
         // Under an emulator, a read must not add to the writes that wait.
         if (setting.warmsEmulator === true && (recorder?.inFlightWrites() ?? 0) > 1) return;
         for (const watch of this.#watches.values()) void watch.readIfDue();

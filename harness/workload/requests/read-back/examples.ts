@@ -1,6 +1,6 @@
 /** Quotes the exchanges of a few writes that are not whole, for the story of a failure. */
 import { allowedLossMsOf } from "../../../check/requests/allowances.ts";
-import { mentionsIn, wholeOf } from "../../../check/requests/answers.ts";
+import { isServed, mentionsIn, wholeOf } from "../../../check/requests/answers.ts";
 import { patternOf } from "../../../check/requests/readings.ts";
 import { partitionPoint } from "../../../check/shared/stats.ts";
 import type { RecordedReadBack } from "../../../record/request-details.ts";
@@ -70,8 +70,12 @@ export async function quoteExamples(
       await inquiry.ask([write]);
       // The verdict rests on the answers at the end of the wait.
       inquiry.answers.set(write.id, before);
-      if (inquiry.last?.reply)
-        reads.push(quote(inquiry.last, reader, hasId ? write.id : undefined));
+      if (!inquiry.last?.reply) continue;
+      const quoted = quote(inquiry.last, reader, hasId ? write.id : undefined);
+      // The other rows of a listing are the user's data. The story says how the write's own differ.
+      const isListing = inquiry.description.by === "listing" && isServed(before);
+      const outline = `${before.status} [a listing ${mentionsIn(before) > 0 ? "with" : "without"} the id]`;
+      reads.push(isListing ? { ...quoted, reply: outline } : quoted);
     }
     examples[write.id] = { sent: sentOf(write, reader), reads };
   }

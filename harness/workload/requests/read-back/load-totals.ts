@@ -25,6 +25,9 @@ export class LoadTotals {
   #sentAtReading = 0;
   /** While an outage is not accounted for: when the totals are read next, and the pause after that. */
   #due: { readonly atMs: number; readonly pauseMs: number } | undefined;
+  #isDown = false;
+  #isBusy = false;
+  #hasLoadEnded = false;
 
   private constructor(reader: Reader, counter: Counter, tallies: Tallies) {
     this.#reader = reader;
@@ -95,8 +98,27 @@ export class LoadTotals {
     return undefined;
   }
 
+  /**
+   * Call it after each write of the load. Later writes would hide the rows that an uneven table has
+   * lost, so it reads the totals beside the load once an outage is over.
+   */
+  async readIfRecovered(isAcknowledged: boolean): Promise<void> {
+    const { application, isEmulated } = this.#reader;
+    const hasRecovered = isAcknowledged && this.#isDown;
+    this.#isDown = !isAcknowledged;
+    if (!hasRecovered || this.#isBusy || application.lessons.readsOutages || isEmulated === true)
+      return;
+    if (!tablesIn(this.#tallies.recorded, this.#counter.reads).some((it) => it.isUneven)) return;
+    this.#isBusy = true;
+    const snapshot = await this.#counter.snapshot();
+    this.#isBusy = false;
+    if (!failedIn(snapshot) && !this.#hasLoadEnded)
+      this.#tallies = this.#with("recovery", snapshot);
+  }
+
   /** Call it before the read-back's own writes. */
   async endLoad(): Promise<void> {
+    this.#hasLoadEnded = true;
     const snapshot = await this.#counter.snapshot();
     if (!failedIn(snapshot)) this.#tallies = this.#with("load", snapshot);
   }

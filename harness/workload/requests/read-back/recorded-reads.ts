@@ -1,5 +1,11 @@
 /** Puts the answers of a request file's final reads into the history, without the user's other data. */
-import { CONTAINER, isServed, TIME_MASK, VARYING } from "../../../check/requests/answers.ts";
+import {
+  CONTAINER,
+  isServed,
+  TIME_MASK,
+  VARYING,
+  wholeOf,
+} from "../../../check/requests/answers.ts";
 import { Comparison } from "../../../check/requests/comparison.ts";
 import { stepOfTable } from "../../../check/requests/tables.ts";
 import { countsOf } from "../../../check/shared/stats.ts";
@@ -106,7 +112,10 @@ function withoutOwnValues(read: ReadDescription): ReadDescription {
     );
   };
   const varying = new Set([...proof.stages.slice(1).flatMap(pathsIn), ...(notes.restless ?? [])]);
-  const isBlanked = (it: ReplyValue): boolean => varying.has(it.path) && hasText(it);
+  const whole = wholeOf(read);
+  const holders = countsOf(whole.flatMap(({ values }) => values.map(keyOf)));
+  const isBlanked = (it: ReplyValue): boolean =>
+    varying.has(it.path) && hasText(it) && (holders.get(keyOf(it)) ?? -1) < whole.length;
   return mapAnswers(read, (answer) => ({
     ...answer,
     values: answer.values.map((it) => (isBlanked(it) ? { ...it, value: VARYING } : it)),

@@ -1,7 +1,8 @@
 /** Reads all totals of a request file at once. */
 import type { RecordedTotal } from "../../../record/totals.ts";
-import type { Look } from "../commands/look.ts";
+import type { Look, Row } from "../commands/look.ts";
 import { lookIn } from "../commands/perform.ts";
+import { idsIn } from "../ids.ts";
 import { stepOfKey } from "../replies/tree.ts";
 import { readAfterSources } from "../sending/chained-reads.ts";
 import type { Exchange } from "../sending/exchange.ts";
@@ -71,6 +72,11 @@ function moveOf(before: number, after: number): number {
   if (Number.isInteger(before) && Number.isInteger(after)) return after - before;
   const wholeDigits = Math.ceil(Math.log10(Math.max(1, Math.abs(before), Math.abs(after))));
   return Number((after - before).toFixed(Math.max(0, 13 - wholeDigits)));
+}
+
+function sumOf(rows: readonly Row[], column: string): number {
+  const cells = rows.map((row) => row[column]).filter((cell) => typeof cell === "number");
+  return cells.reduce((sum, cell) => (idsIn(`${cell}`).length > 0 ? sum : sum + cell), 0);
 }
 
 export class Counter {
@@ -148,9 +154,13 @@ export class Counter {
       );
       add({ measure: "rows" }, rows);
       add({ measure: "plain" }, rows - rowsWithIds.length);
-      for (const [key, figures] of columns)
-        for (const measure of OF_COLUMNS)
-          add({ column: stepOfKey(key), measure }, figures[measure]);
+      const isMixed = rowsWithIds.length > 0 && rowsWithIds.length < rows;
+      for (const [key, figures] of columns) {
+        const column = stepOfKey(key);
+        for (const measure of OF_COLUMNS) add({ column, measure }, figures[measure]);
+        if (isMixed)
+          add({ column, measure: "shared" }, moveOf(sumOf(rowsWithIds, key), figures.sum));
+      }
     }
     return { numbers, tables };
   }

@@ -160,6 +160,90 @@ await t.test("no table loses rows, whatever its size per write", async (t) => {
   t.match(await judged(t, uneven(), () => undefined), { verdict: "pass" });
   const emptied = await judged(t, uneven(), (store) => store.rows("lines").splice(0));
   t.match(emptied, { durability: /^fail: lines has/ });
+  const outage =
+    (damage: (store: Store) => unknown): Plot =>
+    async (store, load) => {
+      damage(store);
+      store.interrupt();
+      for (const count of [1, 1, 150]) await load.write(count);
+    };
+  t.match(
+    await judged(
+      t,
+      uneven(),
+      outage(() => undefined),
+    ),
+    { verdict: "pass" },
+  );
+  const refilled = await judged(
+    t,
+    uneven(),
+    outage((store) => store.rows("lines").splice(0)),
+  );
+  t.match(refilled, { durability: /^fail: lines has lost at least \d+ rows during the run/ });
+});
+
+await t.test("a running balance is no key", async (t) => {
+  const crediting = () =>
+    new Store((store, id) => {
+      store.add("accounts", "balance", 1);
+      store.insert("ledger", { id, after: store.rows("accounts")[0]?.["balance"] });
+    });
+  t.match(await judged(t, crediting(), () => undefined), { verdict: "pass" });
+  const torn = await judged(t, crediting(), (store) =>
+    store.interrupt(() => store.add("accounts", "balance", 1)),
+  );
+  t.match(torn, { atomicity: /^fail: .*accounts.balance/ });
+});
+
+await t.test("a constant value is checked beside one that varies", async (t) => {
+  const describing = () =>
+    ordering((store, id) => {
+      for (const value of ["paid", `r${store.ids.length}`]) store.insert("meta", { id, value });
+    });
+  t.match(await judged(t, describing(), () => undefined), { verdict: "pass" });
+  const changed = await judged(t, describing(), (store) =>
+    Object.assign(store.rows("meta").at(-2) ?? {}, { value: "cancelled" }),
+  );
+  t.match(changed, { lost: 1, lines: "# @ignore meta.value" });
+});
+
+await t.test("a further row leaves the sum of a shared row exact", async (t) => {
+  const paying = () =>
+    new Store((store, id) => {
+      store.add("users", "balance", -7);
+      store.insert("users", { name: id, balance: 7 });
+    });
+  const further = (store: Store) => store.insert("users", { name: "suspense", balance: 0 });
+  t.match(await judged(t, paying(), further), { verdict: "pass" });
+  const torn = await judged(t, paying(), (store) => {
+    further(store);
+    store.interrupt(() => store.add("users", "balance", -7));
+  });
+  t.match(torn, { atomicity: /^fail: .*users.balance has moved by -7/ });
+});
+
+await t.test("a sum may go on in the row of a new day", async (t) => {
+  const selling = () => ordering((store) => store.add("daily", "revenue", 5));
+  const midnight = (store: Store) => store.rows("daily").unshift({ key: 2, revenue: 0 });
+  t.match(await judged(t, selling(), midnight), { verdict: "pass" });
+  const torn = await judged(t, selling(), (store) => {
+    store.add("daily", "revenue", -5);
+    midnight(store);
+  });
+  t.match(torn, { verdict: "fail" });
+});
+
+await t.test("a time with fractions is no amount", async (t) => {
+  let day = 2_461_414.5;
+  const stamping = new Store((store, id) => {
+    day += 1e-6;
+    store.insert("orders", { id, created: day });
+  });
+  const result = await judged(t, stamping, () => {
+    day += 1e-2;
+  });
+  t.match(result, { verdict: "pass" });
 });
 
 await t.test("nothing after the first fault excuses damage", async (t) => {

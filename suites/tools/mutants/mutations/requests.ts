@@ -13,8 +13,8 @@ const EDITS: readonly (readonly [string, string, string, string, string])[] = [
   [
     "a table may lose rows that no write accounts for",
     "totals/findings.ts",
-    "total.moved >= expected || mayLose",
-    "total.moved >= expected || !mayLose",
+    "if (total.moved < expected)",
+    "if (total.moved < expected - 1_000)",
     "counts",
   ],
   [
