@@ -30,7 +30,9 @@ export function withOverwrites(
     for (const [round, { last, shown, answer }] of read.sightings?.entries() ?? []) {
       // A proxy may reply with 404 during a start, so only the last failure for a write counts.
       if (!isServed(answer) && read.sightings?.[round + 1]?.last === last) continue;
-      const place = places.get(last) ?? 0;
+      // A promotion may have given up the last write, and the one before it then stands in.
+      const place =
+        places.get(last) ?? acknowledged.findLastIndex(({ id }) => Number(id) < Number(last));
       const isOpen = (id: string | null): boolean =>
         id !== null && (places.get(id) ?? Number.POSITIVE_INFINITY) > place;
       if (shown !== null && isOpen(shown) && !seenAt.has(shown)) seenAt.set(shown, place);

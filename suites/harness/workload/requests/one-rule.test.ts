@@ -192,9 +192,7 @@ await t.test("a deletion must last, and a write that was cut before it is no fau
   keys.clear();
   t.match(
     await wiped.judge(),
-    { durability: /^fail: .*replies the same/ },
-    "the cut ones are lost",
-  );
+    { durability: /^unknown: .*replies the same/ });
 
   for (const wrong of [
     `### write\n${deletion}${check}`,

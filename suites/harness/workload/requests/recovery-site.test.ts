@@ -123,7 +123,7 @@ await t.test("a gap in the copy fails", async (t) => {
 
 await t.test("a write at the cut must be whole or absent", async (t) => {
   for (const text of [COUNTED, BOTH])
-    t.same((await promote(t, text, [[1]], true)).wrong, ["atomicity fail"]);
+    t.same((await promote(t, text, [[1]], true)).wrong, ["durability fail"]);
 });
 
 await t.test("an overwritten value may go back within the lag, and no further", async (t) => {
