@@ -3,9 +3,9 @@
  * a mock application has stored. The real client sends the requests and records the history.
  */
 import t from "tap";
-import { HUNG_AFTER_MS } from "../../../support/hung.ts";
-import { sampled } from "../../../support/size.ts";
-import { proved, type Reply, Shop } from "../../workload/requests/shop.ts";
+import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { sampled } from "../../support/size.ts";
+import { proved, type Reply, Shop } from "../workload/requests/shop.ts";
 
 t.setTimeout(HUNG_AFTER_MS);
 
