@@ -192,7 +192,9 @@ export function differencesOf(
     if (terms.ignores(path) || closed.some((outer) => isWithin(path, outer))) continue;
     const hasGrown =
       terms.passesOn(path) || found.some((it) => it.kind === "copied" && isWithin(path, it.path));
-    if (isNew(path) && (hasGrown || isOwnPath(path, given))) continue;
+    // Further rows bring paths of their own, and add to each sum.
+    if (isNew(path) ? hasGrown || isOwnPath(path, given) : hasGrown && path.endsWith(".sum()"))
+      continue;
     const least = Math.max(yardstick.rangeOf(path, COUNT).least, floorOf(path, COUNT));
     const surplus = hasGrown ? undefined : surplusAt(path, given);
     const copies = hasGrown ? 1 : copiesInText(path, given);
