@@ -190,9 +190,7 @@ await t.test("a deletion must last, and a write that was cut before it is no fau
   const wiped = await control.nextRun();
   await wiped.write(2);
   keys.clear();
-  t.match(
-    await wiped.judge(),
-    { durability: /^unknown: .*replies the same/ });
+  t.match(await wiped.judge(), { durability: /^unknown: .*replies the same/ });
 
   for (const wrong of [
     `### write\n${deletion}${check}`,

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import t from "tap";
 import { BY_ID, Ledger, ledgerFile, type Outcome, TABLES } from "./ledger.ts";
+import { settle } from "./settle.ts";
 import { proved, type Reply, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -60,7 +61,7 @@ await t.test("an upload that is served in part is half done", async (t) => {
     `### read\n# @expect body == < ${photo}\nGET http://cluster/file/{{id}}`,
     "### read-index\nGET http://cluster/index/{{id}}",
   ].join("\n");
-  const atomicityOf = async (unfinished: Reply, interrupted = unfinished) => {
+  const judged = async (unfinished: Reply, interrupted: Reply, file = text) => {
     const files = new Map<string, Reply>();
     let isCut = false;
     const shop = shopWith(({ line, bytes }) => {
@@ -76,17 +77,23 @@ await t.test("an upload that is served in part is half done", async (t) => {
       if (what === "file") return file;
       return PHOTO.equals(Buffer.from((file[1] ?? "") as string)) ? [200, id] : [404];
     });
-    const load = await proved(t, shop, text);
+    const load = await proved(t, shop, file);
     await load.write(1);
     isCut = true;
     await load.write(1);
-    return (await load.judge()).atomicity;
+    return load.judge();
   };
+  const atomicityOf = async (unfinished: Reply, interrupted = unfinished) =>
+    (await judged(unfinished, interrupted)).atomicity;
   const start: Reply = [200, PHOTO.subarray(0, 4)];
   t.match(await atomicityOf([404], start), /^fail: .*in "read", but breaks @expect body == < /);
   t.match(await atomicityOf([404], [200, Buffer.alloc(PHOTO.length)]), /^fail/, "zeros");
   t.match(await atomicityOf([404]), /^pass/, "nothing");
-  t.match(await atomicityOf([200, Buffer.alloc(0)], start), /^pass/, "it can be resumed");
+  t.same(
+    await settle(text, (file) => judged([200, Buffer.alloc(0)], start, file)),
+    ["atomicity fail", "# @allow partial"],
+    "one that can be resumed needs a line",
+  );
   t.match(await atomicityOf([409, "not finished"]), /^pass/, "an error of its own");
 });
 

@@ -48,18 +48,16 @@ for (const reads of [BY_ID, { read: BY_ID.read }, { read: "/orders" }]) {
 }
 
 await t.test("the proof stops at a second effect, with the line that accepts it", async (t) => {
+  const shop = Object.assign(new Ledger(), { isIdempotent: false });
   const prove = (line: string) =>
-    proved(
-      t,
-      Object.assign(new Ledger(), { isIdempotent: false }),
-      ledgerFile({ [`read${line}`]: BY_ID.read }, RETRY),
-    );
+    proved(t, shop, ledgerFile({ [`read${line}`]: BY_ID.read }, RETRY));
   await t.rejects(prove(""), {
     code: "BAD_REQUESTS",
     message: /^a\.http:3: without any fault, a retry .* has a second effect in "read"$/,
     hint: /put above read:\n# @allow duplicates\n/,
   });
   const load = await prove("\n# @allow duplicates");
+  shop.next.push([TABLES, null]);
   await load.write(2);
   t.match(await load.judge(), { durability: /^pass: 2 of 2/, duplicates: /^pass: @allow accepts/ });
 });

@@ -72,7 +72,7 @@ await t.test("a retry that moves the balance twice fails beside its listing", as
     const { duplicates, stories } = await load.judge();
     t.match(
       duplicates,
-      times === 0 ? /^pass/ : /^fail: more than the \d+ writes sent: \$\.balance has/,
+      times === 0 ? /^pass/ : /^fail: \$\.balance has moved by \+13, but .* \+12$/,
     );
     t.equal(stories[0]?.allow?.line, times === 0 ? undefined : "# @allow duplicates $.balance");
   }
