@@ -6,6 +6,8 @@
 import type { ReadAnswer, ReadDescription } from "../../record/request-details.ts";
 import { showsWrite, wholeOf } from "./answers.ts";
 import type { Comparison } from "./comparison.ts";
+import { differencesOf } from "./differences.ts";
+import { Yardstick } from "./yardstick.ts";
 
 const ADVICE = "ask for a larger page, or read by id";
 
@@ -34,8 +36,11 @@ export function whyMissesAreDoubted(comparison: Comparison): string | undefined 
     return "the read also misses the last write without a fault, so something else may overwrite the value";
   const limit = sizeLimitOf(read);
   if (limit !== undefined) return limit;
+  // A maintenance page is the same for an id that was never written.
+  const unwritten = new Yardstick(read.controls.unwritten);
   const hasTrace = (answer: ReadAnswer): boolean =>
-    !["absent", "unread"].includes(comparison.findingOf(answer).fate);
+    !["absent", "unread"].includes(comparison.findingOf(answer).fate) &&
+    differencesOf(answer, unwritten, comparison.terms).length > 0;
   const isEmpty =
     (size?.entries ?? 0) === 0 && ![...newWrite, ...Object.values(read.answers)].some(hasTrace);
   if (isEmpty) return "the read finds nothing, not even a write made after the faults";

@@ -156,7 +156,7 @@ await t.test("an application that drops writes without a fault fails, not its fi
   replying("POST", (usual) => (++writes % 7 === 0 ? [201] : usual()))(shop);
   const load = await proved(t, shop, fileOf(LIST));
   await load.write(14);
-  t.match(await load.judge(), { lost: 2, durability: /^fail/ });
+  t.match(await load.judge(), { lost: 4, durability: /^fail/ }, "two are new writes");
 });
 
 await t.test("a 2xx that lacks the key of its write cannot be checked", async (t) => {
