@@ -57,7 +57,7 @@ export class FinalRead {
     if (doubt !== undefined) return { ...reading, doubt };
     if (status === null || read.by === "listing" || !showsNewWrite(read)) return reading;
     const isAlike = (other: ReadAnswer): boolean => other.status === status && !meets(other);
-    const absent = read.proof.stages.slice(0, -1).flat();
+    const absent = [...read.proof.stages.slice(0, -1).flat(), ...read.controls.unwritten];
     // An interrupted write may be absent, for which some applications fail in changing words.
     const mayBeAbsent = !isAcknowledged && absent.some(isAlike);
     return mayBeAbsent ? reading : { ...reading, fate: "half-done", isDestroyed: true };
