@@ -5,6 +5,8 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
+import { operationsOf } from "../../../harness/check/shared/operations.ts";
+import { tableOf } from "../../../harness/check/writes/writes.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { faultline } from "../../support/command.ts";
 import { docker } from "../../support/docker.ts";
@@ -41,7 +43,7 @@ async function idsIn(project: string, member: string, script: string): Promise<S
 
 /**
  * Writes go on during the count. It must include those that were acknowledged before its newest row
- * was sent.
+ * was sent, and those of the proof.
  */
 function acknowledgedBefore(rows: ReadonlySet<string>, cwd: string): readonly string[] {
   const { lines } = readHistory(join(cwd, ".faultline/runs/latest/history.ndjson"));
@@ -52,7 +54,14 @@ function acknowledgedBefore(rows: ReadonlySet<string>, cwd: string): readonly st
   const acknowledged = new Set(
     lines.flatMap((line) => (line.type === "ok" && line.at < newestAt ? line.op : [])),
   );
-  return writes.filter(({ op }) => acknowledged.has(op)).map(({ key }) => String(key));
+  // Ids rise, and the read-back makes writes of its own too.
+  const proven = (tableOf(operationsOf(lines))?.ownWrites ?? []).filter(
+    ({ id, isAcknowledged }) => isAcknowledged && Number(id) < Number(writes[0]?.key),
+  );
+  return [
+    ...proven.map(({ id }) => id),
+    ...writes.filter(({ op }) => acknowledged.has(op)).map(({ key }) => String(key)),
+  ];
 }
 
 export async function agreesWithCount(
