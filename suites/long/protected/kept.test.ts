@@ -14,6 +14,8 @@ function commandAfter(heading: string, output: string): string {
   return new RegExp(`${heading}\n((?: {2}.*\n)+)`).exec(output)?.[1] ?? "false";
 }
 
+/** A request file's rate adapts to the machine. The default load can swamp an emulated database. */
+const INPUTS = "--guest ./compose.yml#db --workload ./requests.http";
 const CASES = [
   { level: 2, limit: "10m", verdict: "pass" },
   { level: 3, limit: "1ms", verdict: "fail" },
@@ -22,7 +24,7 @@ const CASES = [
 for (const { level, limit, verdict } of CASES) {
   await t.test(`a ${verdict} at Level ${level} keeps its database`, { ...options }, async (t) => {
     const cwd = copyOfGuestbook(t);
-    const line = `run level${level}/kill-active --guest ./compose.yml#db --max-downtime ${limit}`;
+    const line = `run level${level}/kill-active ${INPUTS} --max-downtime ${limit}`;
     const running = faultline(`${line} --keep-cluster`, cwd);
     t.teardown(() => running.stop());
     const printed = await running.prints(/The cluster stays up.*kill -INT \d+\n/s, options.timeout);
