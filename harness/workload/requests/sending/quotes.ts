@@ -47,8 +47,6 @@ export function lineOf({ method, url }: Request, reader: Reader): string {
 /** The value of an option or a variable in a script. A quoted one may have further ones inside. */
 const OPTION_VALUE =
   /(?:(?<=\s)(?:-\w\s*|--[\w-]+[=\s])|\w=)(?="([^"]{4,})"|'([^']{4,})'|([^\s"';|&()<>]{4,}))/g;
-/** A field as `psql -x` prints it. */
-const PRINTED_FIELD = /(?<=^([\w.-]+) +\| ).+/gm;
 
 /**
  * The body of the reply. A command's output counts only if it has failed, and then lacks the values
@@ -58,9 +56,10 @@ export function outputOf({ request: { command }, reply }: Exchange): string {
   const { body = "", exitStatus } = reply ?? {};
   if (command?.kind !== "exec") return body;
   if (!exitStatus) return "";
-  return [...command.script.matchAll(OPTION_VALUE)]
-    .reduce((text, [, ...value]) => text.replaceAll(value.join(""), HIDDEN), body)
-    .replace(PRINTED_FIELD, (value, name: string) => (isSecretName(name) ? HIDDEN : value));
+  return [...command.script.matchAll(OPTION_VALUE)].reduce(
+    (text, [, ...value]) => text.replaceAll(value.join(""), HIDDEN),
+    body,
+  );
 }
 
 /**

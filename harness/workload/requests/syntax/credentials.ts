@@ -22,12 +22,13 @@ const FIELDS = [
 
 /**
  * A number, a list or a value in single quotes, the value of an HTML input or meta element, a line
- * like a header's, and a `value` beside its `name`.
+ * like a header's or one of `psql -x`, and a `value` beside its `name`.
  */
 const OTHER_FIELDS = [
   /(?<![\w.-])([\w.-]+)["']?\s*:\s*(\d+|\[(?!secret\])[^\]]*\]|'[^']*')/g,
   /name=["']([\w.[\]-]+)["'][^<>]*?\s(?:value|content)=["']([^"']+)/g,
   /^ *([\w.-]+): +([^\s"'].*)/gm,
+  /^([\w.-]+) +\| (.+)/gm,
   /"name"\s*:\s*"([\w.-]+)"\s*,\s*"value"\s*:\s*"([^"]+)/g,
 ];
 /** A JSON object without further ones inside, and its name. */

@@ -52,3 +52,21 @@ for (const [rule, command] of Object.entries(INVARIANTS)) {
     t.notMatch(refusal, ANY_SECRET);
   });
 }
+
+await t.test("a read by id whose output has changed", async (t) => {
+  const services = new LocalServices(t.testdir({ row: ROW }));
+  const shop = new Shop();
+  const read = `### read\nEXEC db\n${CLIENTS}; grep {{id}} orders && cat row || true\n`;
+  const run = services.run.bind(services);
+  services.run = (command) => {
+    writeFileSync(join(t.testdirName, "orders"), shop.orders.join("\n"));
+    return run(command);
+  };
+  const load = await proved(t, shop, WRITE + read, { ...FAST, drainMs: 100, services });
+  await load.write(1);
+  shop.orders.push(`${shop.orders.pop()} cancelled`);
+  load.fault();
+  const checks = await load.judge();
+  t.match(checks.durability, /^fail/);
+  t.notMatch(JSON.stringify([checks, load.history.lines]), ANY_SECRET);
+});
