@@ -111,7 +111,7 @@ export function servingHost(
   operations: readonly Served[],
   events: readonly RunEvent[],
 ): (operation: Served) => string | null {
-  const followed = new Map<string | undefined, readonly Followed[]>();
+  const followed = new Map<string, readonly Followed[]>();
   for (const [name, own] of groupBy(events, ({ source }) => nameOf(source, "switch") ?? "")) {
     const known = name === "" ? [] : followedBy(own);
     if (known.length > 0) followed.set(name, known);
@@ -122,7 +122,7 @@ export function servingHost(
   const switchOf = (site: string | null): string | undefined =>
     site !== null && followed.has(site) ? site : switches[site === null ? 0 : sites.indexOf(site)];
   return (operation) => {
-    const known = followed.get(switchOf(operation.site)) ?? [];
+    const known = followed.get(switchOf(operation.site) ?? "") ?? [];
     const reset = known.findIndex(({ at, isFresh }) => isFresh && at > operation.invokedAt);
     const before = reset === -1 ? known : known.slice(0, reset);
     return before.findLast(({ at }) => at <= servedAt(operation))?.host ?? null;
