@@ -38,9 +38,11 @@ export function whyMissesAreDoubted(comparison: Comparison): string | undefined 
   if (limit !== undefined) return limit;
   // A maintenance page is the same for an id that was never written.
   const unwritten = new Yardstick(read.controls.unwritten);
-  const hasTrace = (answer: ReadAnswer): boolean =>
-    !["absent", "unread"].includes(comparison.findingOf(answer).fate) &&
-    differencesOf(answer, unwritten, comparison.terms).length > 0;
+  const hasTrace = (answer: ReadAnswer): boolean => {
+    const { fate } = comparison.findingOf(answer);
+    if (fate !== "half-done") return fate === "whole" || fate === "doubled";
+    return differencesOf(answer, unwritten, comparison.terms).length > 0;
+  };
   const isEmpty =
     (size?.entries ?? 0) === 0 && ![...newWrite, ...Object.values(read.answers)].some(hasTrace);
   if (isEmpty) return "the read finds nothing, not even a write made after the faults";

@@ -1,5 +1,5 @@
 /** No result has a password that an `EXEC` spells out, or that its output has. */
-import { writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { HarnessError } from "../../../../harness/support/errors.ts";
@@ -56,15 +56,15 @@ for (const [rule, command] of Object.entries(INVARIANTS)) {
 await t.test("a read by id whose output has changed", async (t) => {
   const services = new LocalServices(t.testdir({ row: ROW }));
   const shop = new Shop();
-  const read = `### read\nEXEC db\n${CLIENTS}; grep {{id}} orders && cat row || true\n`;
-  const run = services.run.bind(services);
-  services.run = (command) => {
-    writeFileSync(join(t.testdirName, "orders"), shop.orders.join("\n"));
-    return run(command);
+  const read = `### read\nEXEC db\n${CLIENTS}; grep -s {{id}} orders && cat row || true\n`;
+  const orders = join(t.testdirName, "orders");
+  shop.handle = ({ body }, usual) => {
+    appendFileSync(orders, `${body}\n`);
+    return usual();
   };
   const load = await proved(t, shop, WRITE + read, { ...FAST, drainMs: 100, services });
   await load.write(1);
-  shop.orders.push(`${shop.orders.pop()} cancelled`);
+  writeFileSync(orders, readFileSync(orders, "utf8").replace(/\n$/, " cancelled\n"));
   load.fault();
   const checks = await load.judge();
   t.match(checks.durability, /^fail/);
