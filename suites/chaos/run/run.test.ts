@@ -311,6 +311,7 @@ await t.test("the history of an unfinished run is counted and checked", async (t
 
 await t.test("manual faults on a failed run's cluster do not alter its verdict", async (t) => {
   let before: VerdictDocument | null = null;
+  const kept: string[] = [];
   const { verdict, folder } = await run(
     { losesWrite: true },
     {
@@ -333,8 +334,8 @@ await t.test("manual faults on a failed run's cluster do not alter its verdict",
   const { lines: events } = readEvents(join(folder, "events.ndjson"));
   const plan = planRun(KILL, { seed: SEED, bed: "sim" });
   t.same(judgeRun(plan, { lines, events }).checks, verdict.checks, "the record says the same");
-  const never = async (): Promise<void> => void t.fail("a cluster that passed is not kept");
-  await run({}, { keep: never });
+  await run({}, { keep: async (_, left) => void kept.push(left.verdict.verdict) });
+  t.same(kept, ["pass"], "a cluster that passed is kept too");
   t.end();
 });
 
