@@ -74,7 +74,7 @@ export async function quoteExamples(
       const quoted = quote(inquiry.last, reader, hasId ? write.id : undefined);
       // The other rows of a listing are the user's data. The story says how the write's own differ.
       const isListing = inquiry.description.by === "listing" && isServed(before);
-      const outline = `${before.status} [a listing ${mentionsIn(before) > 0 ? "with" : "without"} the id]`;
+      const outline = `[a listing ${mentionsIn(before) > 0 ? "with" : "without"} the id]`;
       reads.push(isListing ? { ...quoted, reply: outline } : quoted);
     }
     examples[write.id] = { sent: sentOf(write, reader), reads };
