@@ -13,6 +13,11 @@ export const TIME_MASK = "{{time}}";
 /** Ends the path of a list's rows. */
 export const ROWS = "[*]";
 
+/** Whether a path can repeat as a whole: a list's row, an element of markup or a line of a text. */
+export function isRow(path: string): boolean {
+  return /\[\*\]$|\/[\w:.-]+$/.test(path);
+}
+
 /** HTTP defines these as "there is no such thing", whatever the body says. */
 const NOT_FOUND: readonly unknown[] = [404, 410];
 

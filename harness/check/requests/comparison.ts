@@ -4,7 +4,7 @@
  * same rule to know when to stop waiting.
  */
 import type { ReadAnswer, WriteProgress } from "../../record/request-details.ts";
-import { isNotFound, isServed, keepsEachWrite, meets, mentionsIn } from "./answers.ts";
+import { isNotFound, isRow, isServed, keepsEachWrite, meets, mentionsIn } from "./answers.ts";
 import { type Difference, differencesOf, type Terms } from "./differences.ts";
 import { lateYardstickOf } from "./slow-work.ts";
 import { isIgnored, nameOfPath, type TableRead } from "./tables.ts";
@@ -137,7 +137,6 @@ export class Comparison {
   /** Whether a second copy of a write would show: as a row, a line or an element of its own. */
   get showsCopies(): boolean {
     const { usual, read } = this;
-    const isRow = (path: string): boolean => /\[\*\]$|^\/|\/line$/.test(path);
     const isOwn = (path: string): boolean => usual.rangeOf(path, COUNT).least === 0;
     if (!keepsEachWrite(read) || this.showsRemoval || this.isUnsteady) return false;
     return read.by === "listing" || usual.paths.some((path) => isRow(path) || isOwn(path));

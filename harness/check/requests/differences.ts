@@ -4,7 +4,7 @@
  */
 import type { ReadAnswer } from "../../record/request-details.ts";
 import { counted } from "../shared/wording.ts";
-import { CONTAINER, mentionsIn, ROWS } from "./answers.ts";
+import { CONTAINER, isRow, mentionsIn, ROWS } from "./answers.ts";
 import { failedExitOf } from "./exit-status.ts";
 import {
   COUNT,
@@ -145,7 +145,8 @@ function surplusAt(path: string, given: Case): Difference | undefined {
   const hasIdsAgain = (inner: string): boolean =>
     isWithin(inner, path) && timesIn(answer, inner, IDS) > yardstick.rangeOf(inner, IDS).most;
   const isCopy =
-    path.endsWith(ROWS) || (most > 0 && [...traitsOf(answer).keys()].some(hasIdsAgain));
+    path.endsWith(ROWS) ||
+    (most > 0 && (isRow(path) || [...traitsOf(answer).keys()].some(hasIdsAgain)));
   const text = { path, ...ofCount(path, given) };
   return isCopy
     ? { kind: "copied", ...text, copies: most === 0 ? 1 : Math.floor(times / most) }
