@@ -17,6 +17,7 @@ import {
   type Store,
   tableIn,
   testContents,
+  testRecentRows,
 } from "./store-contents.ts";
 
 export const PASSWORD = `o'pen "se$ame" \\ é`;
@@ -106,6 +107,7 @@ async function testMysqlContents(t: Test, look: Store["look"], run: Run) {
     INSERT INTO kinds VALUES
       (5, ~0, -1e300, 5, CONCAT(0xff, '${id}'), REPEAT(0xfe, 9999), '[1]', POINT(1, 2), 'x', NOW(), 2020, 'é', DEFAULT, ''),
       (6, 1, -0.5, 1, 0xff, '', '{}', POINT(3, 4), NULL, NOW(), 2021, '', DEFAULT, REPEAT('1100 ', 1000000));`);
+  await testRecentRows(t, { look, fill: (rows) => run(`USE more; ${insertOf(rows)}`) });
   await testContents(t, { look, fill: (rows) => run(`USE more; ${insertOf(rows)}`) });
   const seen = await look();
   t.hasStrict(tableIn(seen, "wide").columns.get("n999"), { filled: 2, sum: 4 });

@@ -2,7 +2,7 @@
 import type { Test } from "tap";
 import type { NoResult } from "../../harness/rig/services.ts";
 import type { Look, TableLook } from "../../harness/workload/requests/commands/look.ts";
-import { nextId } from "../../harness/workload/requests/ids.ts";
+import { countRowsSince, nextId } from "../../harness/workload/requests/ids.ts";
 
 type Account = {
   readonly owner: string;
@@ -106,4 +106,15 @@ export async function testContents(t: Test, { look, fill }: Store): Promise<void
   t.strictSame(await changedBy(edited({ ann: { note: "private è" } })), ["note.digest"]);
   const alike = edited({ ann: { note: `no id yet: ${id + 500_000}` } });
   t.strictSame(await changedBy(alike), ["note.digest"], "a lookalike keeps its row's other hashes");
+}
+
+/** For a server, which can leave the rows of old writes out of its reply. */
+export async function testRecentRows(t: Test, { look, fill }: Store): Promise<void> {
+  const old = nextId();
+  const recent = Array.from({ length: 200 }, nextId).slice(-20);
+  await fill([old, ...recent].flatMap((id) => accountsOf(id, "2027-01-08 10:00:00")));
+  countRowsSince(recent[0]);
+  const some = tableIn(await look(), "accounts");
+  countRowsSince(undefined);
+  t.equal(some.rowsWithIds.length, 4 * recent.length, "the server keeps the rows of an old write");
 }

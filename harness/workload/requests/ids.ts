@@ -54,9 +54,17 @@ export function withIdsMasked(text: string): string {
 /** Ids that share their first four digits are this many. */
 const BLOCK = 1_000_000;
 
-/** The first four digits of every id. They stay the same for at least a million writes. */
+let oldestId: number | undefined;
+
+/** Lets a server keep the rows of older writes out of a `COUNT`. Undefined stands for all writes. */
+export function countRowsSince(id: number | undefined): void {
+  oldestId = id;
+}
+
+/** The first digits of the ids. Those of all ids stay the same for at least a million writes. */
 export function idPrefixes(): readonly string[] {
-  const first = Math.floor(START / BLOCK);
-  const last = Math.max(first + 1, Math.floor(lastId / BLOCK));
+  const block = oldestId ? Math.min(BLOCK, 10 ** `${lastId - oldestId}`.length) : BLOCK;
+  const first = Math.floor((oldestId ?? START) / block);
+  const last = Math.max(first + 1, Math.floor(lastId / block));
   return Array.from({ length: last - first + 1 }, (_, index) => `${first + index}`);
 }

@@ -15,7 +15,8 @@ const TIME = `${DATE}|[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?`;
 /** It also keeps NaN and infinity out of the sums. */
 const IS_SAFE = `BETWEEN ${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
 /** A regular expression for what may be an id. */
-const idPattern = (): string => `(${idPrefixes().join("|")})[0-9]{6}`;
+const idPattern = (prefixes = idPrefixes()): string =>
+  `(${prefixes.join("|")})[0-9]{${10 - (prefixes[0]?.length ?? 0)}}`;
 
 /**
  * A table that inherits, as a partition does, is measured with its parent. The rollback after each

@@ -31,8 +31,15 @@ export function withoutCommandReads(file: RequestFile): RequestFile {
   };
 }
 
+/** @throws HarnessError BAD_SCENARIO for a command in the setup */
+export function refuseCommandInSetup({ setup }: RequestFile, who: string): void {
+  const step = setup.find(({ command }) => command !== undefined);
+  const hint = "Use an HTTP request, or let the application's own start do this step.";
+  if (step !== undefined) throw mistake(step, `${who} cannot run an EXEC in the setup`, hint);
+}
+
 /**
- * Says once which reads `limits` or a live cluster skips. Empty if there are none.
+ * Says once which reads `limits` or a console skips. Empty if there are none.
  * @param who such as `limits`
  * @param runsSetup it can run a command in the setup
  * @throws HarnessError BAD_SCENARIO for a command in the setup that it cannot run
@@ -42,11 +49,7 @@ export function notesOnSkipping(
   who: string,
   runsSetup: boolean,
 ): readonly string[] {
-  const step = runsSetup ? undefined : file.setup.find(({ command }) => command !== undefined);
-  if (step !== undefined) {
-    const hint = "Use an HTTP request, or let the application's own start do this step.";
-    throw mistake(step, `${who} cannot run an EXEC in the setup`, hint);
-  }
+  if (!runsSetup) refuseCommandInSetup(file, who);
   const skipped = skippedOf(file);
   const names = LIST.format(skipped.map(({ name }) => name));
   return skipped

@@ -39,14 +39,19 @@ import { learnWhole } from "./whole-writes.ts";
 const SUGGESTED_MAX = 3;
 
 /** @throws HarnessError as `firstWrite` does */
-export async function prove(reader: Reader, readyMs: number, onProgress?: Progress): Promise<void> {
+export async function prove(
+  reader: Reader,
+  readyMs: number,
+  onProgress?: Progress,
+  reads = reader.application.file.reads,
+): Promise<void> {
   const { application } = reader;
   application.ledger.isProving = application.file.reads.length > 0;
   const onSlowStep = reader.isEmulated === true ? onProgress : undefined;
   onSlowStep?.("sending the first requests to the cold VM");
   const first = await firstWriteToCluster(reader, readyMs, onProgress);
   await learnRefusals(reader, first);
-  const all = application.file.reads.map((read) => new Inquiry(reader, read));
+  const all = reads.map((read) => new Inquiry(reader, read));
   if (all.length === 0 || first === null) return;
   onSlowStep?.("testing that the reads find the writes");
   const cut = await sendCutWrite(reader);
@@ -61,7 +66,7 @@ export async function prove(reader: Reader, readyMs: number, onProgress?: Progre
   const isLast = cut === undefined && application.lessons.totals === undefined;
   const later = isLast ? first : await firstWrite(reader, readyMs);
   if (later === null) return;
-  const asked = all.filter(({ read }) => read.by !== "rows");
+  const asked = all.filter(({ read }) => read.totals !== "rows");
   await Promise.all(asked.map((inquiry) => learnUnwritten(inquiry, later)));
   const found = await findWrite({ reader, inquiries: asked }, later, readyMs, cut);
   if (found === null) return;

@@ -29,6 +29,7 @@ import {
   type Store,
   tableIn,
   testContents,
+  testRecentRows,
 } from "../../../support/store-contents.ts";
 
 t.setTimeout(400_000);
@@ -83,6 +84,7 @@ await t.test("PostgreSQL: the content of its tables", needs("postgres"), async (
     "CREATE TABLE accounts (owner text, balance numeric, note text, seen timestamp)",
   );
   t.equal(figuresIn(tableIn(await look(), "accounts"), "filled"), "0 0 0 0", "an empty table");
+  await testRecentRows(t, { look, fill: (rows) => run("postgres", insertOf(rows)) });
   await testContents(t, { look, fill: (rows) => run("postgres", insertOf(rows)) });
   const argv = ["sh", "-c", STORE_SCRIPT];
   const printed = await services.run({
