@@ -200,7 +200,7 @@ const QUORUM: Describers = new Map<string, Describer>([
     },
   ],
   ["registered", describeRecord("registers")],
-  ["overridden", describeRecord("overridden by an operator:")],
+  ["overridden", describeRecord("updated by the standalone host:")],
   ["refused", describeRecord("refuses, has")],
   ["behind", describeRecord("behind, has")],
   ["stale", describeRecord("stale, has")],
