@@ -30,13 +30,13 @@ services:
       - --level=${FAULTLINE_LEVEL:-2}
       - --guest=${FAULTLINE_GUEST:-kv}
       - --hosts=${FAULTLINE_HOSTS:-4}
-      - --distance=${FAULTLINE_DISTANCE:-0mi}
       - --quorum=${FAULTLINE_QUORUM:-one}
       - --dr=${FAULTLINE_DR:-off}
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
     environment:
       FAULTLINE_IN_COMPOSE: "1"
       FAULTLINE_PROJECT: ${COMPOSE_PROJECT_NAME:-}
+      FAULTLINE_DISTANCE: ${FAULTLINE_DISTANCE:-}
       FAULTLINE_FAILURE_TIMEOUT: ${FAULTLINE_FAILURE_TIMEOUT:-}
       FAULTLINE_START_TIMEOUT: ${FAULTLINE_START_TIMEOUT:-}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]

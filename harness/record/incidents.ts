@@ -44,6 +44,34 @@ const gapFigures = v.object({
   outagesMs: v.exactOptional(v.number()),
 });
 
+/** What the read-back of the application's writes has found. */
+const writeFigures = v.object({
+  /** `pending`: not read yet. `waiting`: some are missing or unread, and a queue may deliver them. */
+  state: v.picklist(["pending", "waiting", "checked", "not-checked"]),
+  /** Why some or all writes were not read. */
+  why: v.exactOptional(v.string()),
+  /** Acknowledged writes that are missing or changed. Null: none found, but not all were read. */
+  lost: figure,
+  /** Unacknowledged writes of which a part is stored. Null: none found, but the reads cannot tell. */
+  halfDone: figure,
+  /** More may be lost than were read. */
+  isLowerBound: flag,
+  /** The first few. */
+  lostIds: v.pipe(v.array(v.number()), v.readonly()),
+  /** How many writes the reads were asked for, with and without an acknowledgement. */
+  acknowledged: v.number(),
+  interrupted: v.number(),
+  /** The reads and tables that the figures cover. */
+  reads: names,
+});
+
+/** Something other than a failover that kept the application waiting. */
+const wait = v.variant("for", [
+  v.object({ for: v.literal("quorum"), host: v.string() }),
+  /** The VM served, but the application's site could not reach it. */
+  v.object({ for: v.literal("site"), site: v.string() }),
+]);
+
 const incident = v.object({
   /** The VM, or the name of a system without VMs. */
   vm: v.string(),
@@ -51,6 +79,11 @@ const incident = v.object({
   startedAt: v.pipe(v.string(), v.isoTimestamp()),
   /** In the order in which they began, such as `exit of a`. */
   causes: names,
+  waits: v.exactOptional(v.pipe(v.array(wait), v.readonly())),
+  /** Between the sites, at its start. `unit` is the user's. Absent if it is not known. */
+  distance: v.exactOptional(
+    v.object({ miles: v.number(), rttMs: v.number(), unit: v.picklist(["mi", "km"]) }),
+  ),
   /** `interrupted`: the recording stopped before the incident ended. */
   state: v.picklist(["open", "over", "interrupted"]),
   /** Part of it was not watched, so its figures are lower bounds. */
@@ -66,6 +99,8 @@ const incident = v.object({
   stages: v.exactOptional(stagesSchema),
   /** The rule that the measured gap broke. The incident then has no gaps and no stages. */
   brokenRule: v.exactOptional(v.string()),
+  /** Absent without a request file. */
+  writes: v.exactOptional(writeFigures),
   /** The VM has one copy by the operator's choice. */
   isUnprotected: flag,
   /** Null where there are no mirrored disks. */
@@ -91,9 +126,18 @@ const logSchema = v.object({
 });
 
 export type GapFigures = Readonly<v.InferOutput<typeof gapFigures>>;
+export type WriteFigures = Readonly<v.InferOutput<typeof writeFigures>>;
+export type Wait = Readonly<v.InferOutput<typeof wait>>;
 export type Incident = Readonly<v.InferOutput<typeof incident>>;
 export type StoredIncident = Readonly<v.InferOutput<typeof storedIncident>>;
 export type IncidentLog = Readonly<v.InferOutput<typeof logSchema>>;
+
+/** @param found keeps the losses that were found until then */
+export function notChecked(why: string, found?: WriteFigures): WriteFigures {
+  const counts = { lostIds: [], acknowledged: 0, interrupted: 0, reads: [], ...found };
+  const lost = found?.lost ?? null;
+  return { ...counts, state: "not-checked", why, lost, halfDone: found?.halfDone ?? null };
+}
 
 /** A run that kept its cluster has incidents too, but it has a verdict. */
 export function isLiveFolder(folder: string): boolean {

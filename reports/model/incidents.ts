@@ -1,23 +1,50 @@
 /** Words for the incidents of a live cluster. `status`, the console and the report share them. */
-import type { GapFigures, Incident } from "../../harness/record/incidents.ts";
+import type { GapFigures, Incident, Wait } from "../../harness/record/incidents.ts";
 import { sizeOfBlocks } from "./divergence.ts";
 import { type Fact, optional } from "./fact.ts";
 import { counted, formatMs, whole } from "./format.ts";
-import { stagesOf } from "./stages.ts";
+import { writeFacts } from "./lost-writes.ts";
+import { stagesOf, UNEXPLAINED } from "./stages.ts";
 
 /** "Downtime" is the time without an acknowledged write, which a ping does not measure. */
 const NO_REPLY = "no reply for";
 const STATES = { open: " (ongoing)", over: "", interrupted: " (the recording stopped)" } as const;
 
 /** `2026-03-01 09:30:12 UTC, vm1: exit of a` */
-export function incidentTitle({ startedAt, vm, causes, state }: Incident): string {
-  const time = `${startedAt.slice(0, 10)} ${startedAt.slice(11, 19)} UTC`;
-  return `${time}, ${vm}: ${causes.join(", ")}${STATES[state]}`;
+export function incidentTitle(incident: Incident): string {
+  return `${startText(incident)} UTC, ${incident.vm}: ${causesText(incident)}`;
+}
+
+export function startText({ startedAt }: Incident): string {
+  return `${startedAt.slice(0, 10)} ${startedAt.slice(11, 19)}`;
+}
+
+export function causesText({ causes, waits = [], state }: Incident): string {
+  return [causes.join(", "), ...waits.map(waitText)].join("; ") + STATES[state];
+}
+
+function waitText(wait: Wait): string {
+  return wait.for === "quorum"
+    ? `host ${wait.host} waited for a quorum service`
+    : `the application was at the lost site ${wait.site}`;
+}
+
+/** The figure that the first of `gapFacts` shows. 0 if there was no outage. */
+export function leastDowntimeOf(incident: Incident): {
+  readonly ms: number;
+  readonly isExact: boolean;
+} {
+  const { downtimeMs, outages, isUnchecked, pings } = incident;
+  if (downtimeMs === null || (isUnchecked === true && pings === undefined))
+    return { ms: 0, isExact: false };
+  const { ms, range } = gapText(incident, incident, downtimeMs);
+  const isExact = range.length > 0;
+  return { ms: isExact && outages === 0 ? 0 : ms, isExact };
 }
 
 export function incidentFacts(incident: Incident): readonly Fact[] {
   const stages = optional("stages", stagesText(incident));
-  return [...gapFacts(incident), ...stages, ...aftermathFacts(incident)];
+  return [...gapFacts(incident), ...stages, ...writeFacts(incident), ...aftermathFacts(incident)];
 }
 
 /** The application's downtime if it was measured, and the guest's silence. */
@@ -28,11 +55,20 @@ export function gapFacts(incident: Incident): readonly [Fact, ...Fact[]] {
 }
 
 /** The stages of the takeover, which add up to the first of `gapFacts`. Empty without one. */
-export function stagesText({ stages, pings, downtimeMs: measuredMs }: Incident): string {
+export function stagesText(incident: Incident): string {
+  const { stages, pings, downtimeMs: measuredMs, waits = [] } = incident;
   if (stages === undefined) return "";
   const application = pings === undefined ? {} : { applicationWaitMs: stages.serveMs };
+  const labels = new Map<string, string>(
+    waits.map((wait) =>
+      wait.for === "quorum"
+        ? [UNEXPLAINED, "wait for a quorum service and restart"]
+        : ["serveMs", `wait for site ${wait.site}`],
+    ),
+  );
   return stagesOf({ stages, measuredMs, ...application })
-    .map(({ text }) => text)
+    .filter(({ ms }) => ms !== null || !labels.has(UNEXPLAINED))
+    .map(({ key, text, ms }) => (labels.has(key) ? `${labels.get(key)} ${formatMs(ms)}` : text))
     .join(", ");
 }
 
@@ -75,12 +111,12 @@ function gapText(
   { isLowerBound, downtimeBySiteMs, resolutionMs }: GapFigures,
   gapsMs: number,
   count = 1,
-): { readonly value: string; readonly range: readonly string[] } {
+): { readonly ms: number; readonly value: string; readonly range: readonly string[] } {
   const hasProbe = Object.keys(downtimeBySiteMs).length > 0;
   if (hasProbe && !isPartial && isLowerBound !== true)
-    return { value: formatMs(gapsMs), range: [`± ${formatMs(resolutionMs)}`] };
+    return { ms: gapsMs, value: formatMs(gapsMs), range: [`± ${formatMs(resolutionMs)}`] };
   const leastMs = hasProbe ? Math.max(0, gapsMs - count * resolutionMs) : gapsMs;
-  return { value: `at least ${formatMs(leastMs)}`, range: [] };
+  return { ms: leastMs, value: `at least ${formatMs(leastMs)}`, range: [] };
 }
 
 function siteText(

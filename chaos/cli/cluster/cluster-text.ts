@@ -6,12 +6,12 @@
 import { clientCommandOf, type GuestDefinition } from "../../../harness/guests/guest.ts";
 import { guestOf } from "../../../harness/guests/registry.ts";
 import type { DrStatus } from "../../../harness/record/dr.ts";
-import { KM_PER_MILE } from "../../../harness/record/fibre.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { factText } from "../../../reports/model/fact.ts";
-import { clipped, formatMs, whole } from "../../../reports/model/format.ts";
+import { clipped, formatMs } from "../../../reports/model/format.ts";
+import { distanceText } from "../../../reports/model/game-day.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import type { FaultView } from "../../run/steps/by-hand.ts";
 import { AlertNews } from "../../uses/cluster/alerts/news.ts";
@@ -256,9 +256,8 @@ function vmOn({ host, alive, runs, suspended }: HostView, status: ClusterStatus)
 
 function distanceLines({ distance }: ClusterStatus): readonly string[] {
   if (distance === undefined) return [];
-  const { miles, rttMs, unit } = distance;
-  const length = whole(unit === "km" ? miles * KM_PER_MILE : miles);
-  return [`  distance    ${length} ${unit} between the sites, ${formatMs(rttMs)} round trip`];
+  const roundTrip = formatMs(distance.rttMs);
+  return [`  distance    ${distanceText(distance)} between the sites, ${roundTrip} round trip`];
 }
 
 function applicationLines(status: ClusterStatus, screen: Screen): readonly string[] {

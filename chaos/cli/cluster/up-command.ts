@@ -6,6 +6,8 @@ import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
+import { refuseCommandInSetup } from "../../../harness/workload/requests/commands/uses.ts";
+import { requestFileAt } from "../../../harness/workload/requests/syntax/file.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { requireHostsOf } from "../../plan/load.ts";
 import { withCommandsAt } from "../../uses/cluster/commands.ts";
@@ -37,7 +39,9 @@ export async function upCommand(
   const file = traitsOf(given.workload).requests
     ? await loadWorkload(given.workload, shell.cwd)
     : undefined;
-  printSkippedReads(file, { who: "a live cluster", runsSetup: false }, shell);
+  if (system !== undefined)
+    printSkippedReads(file, { who: "the console", runsSetup: false }, shell);
+  else if (file !== undefined) refuseCommandInSetup(requestFileAt(file), "a live cluster");
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   // The console sends the requests to a system without VMs.

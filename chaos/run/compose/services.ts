@@ -94,26 +94,38 @@ function entranceTo(host: string, rig: Rig | null): string {
   return switches[hosts.indexOf(host)] ?? switches[0] ?? host;
 }
 
+function routed(
+  route: <Result>(
+    place: Pick<ServicePath, "service">,
+    call: (services: Services) => Promise<Result>,
+  ) => Promise<Result | NoResult>,
+): Services {
+  return {
+    run: (command) => route(command, (services) => services.run(command)),
+    inspect: (place) => route(place, (services) => services.inspect(place)),
+  };
+}
+
 /**
- * The worker's side.
+ * Only the members. A live cluster has no others, since nothing there can call Docker.
  * @param nativeHost runs the members for their set-up, before any host serves
  */
-export function workerServices(caller: Remote, rig: Rig | null, nativeHost?: string): Services {
+export function servicesOfMembers(rig: Rig | null, nativeHost?: string): Services {
   const hostNow = (): string | undefined => nativeHost ?? servingHostOf(rig);
-  const route = async <Result>(
-    { service }: Pick<ServicePath, "service">,
-    call: (services: Services) => Promise<Result>,
-  ): Promise<Result | NoResult> => {
-    if (await caller.isOutside(service)) return call(outsideServices(caller));
+  return routed(async ({ service }, call) => {
     const host = hostNow();
     if (host === undefined) return noResult(service, `${NOT_RUNNING}: no host serves the guest`);
     const entrance = nativeHost ?? entranceTo(host, rig);
     const result = await call(memberServices(commandSocketOf(serviceOf(entrance))));
     // A host that has been replaced may have answered from its stale copy.
     return hostNow() === host ? result : noResult(service, "failed over meanwhile");
-  };
-  return {
-    run: (command) => route(command, (services) => services.run(command)),
-    inspect: (place) => route(place, (services) => services.inspect(place)),
-  };
+  });
+}
+
+/** The worker's side. */
+export function workerServices(caller: Remote, rig: Rig | null, nativeHost?: string): Services {
+  const members = servicesOfMembers(rig, nativeHost);
+  return routed(async ({ service }, call) =>
+    call((await caller.isOutside(service)) ? outsideServices(caller) : members),
+  );
 }

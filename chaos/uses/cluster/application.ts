@@ -1,25 +1,25 @@
 /**
  * The application of a live cluster: the user's services that depend on the guest. It has a site,
- * and with a request file the cluster measures its downtime.
+ * and with a request file the cluster measures its downtime and its lost writes.
  */
 
+import { OUTLINE_VARIABLE, type Outline } from "../../../harness/guests/compose/manifest/layout.ts";
 import { applicationSiteOf } from "../../../harness/guests/compose/project/application.ts";
 import { configuredGuestOf } from "../../../harness/guests/registry.ts";
-import type { SystemSession } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, RealRig, SiteName } from "../../../harness/rig/rig.ts";
 import { guestEndpoint, KV_CLIENT } from "../../../harness/workload/clients/guest-endpoint.ts";
-import { traitsOf } from "../../../harness/workload/traits.ts";
+import { requestFileAt } from "../../../harness/workload/requests/syntax/file.ts";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
+import { halfDoneInAll, lostWritesInAll } from "../../../reports/model/game-day.ts";
+import { servicesOfMembers } from "../../run/compose/services.ts";
 import type { ClusterStatus } from "./control/control.ts";
-
-/** At the slow pace, this also bounds the writes in flight to 30. */
-const WRITE_TIMEOUT_MS = 30_000;
+import type { WriteCheckSetting } from "./writes/write-check.ts";
 
 export interface LiveApplication {
   readonly site: SiteName;
-  /** Present with a request file. Each call of the session sends its write once. */
-  readonly dial?: (() => SystemSession) | undefined;
+  /** Present with a request file. */
+  readonly requests?: Omit<WriteCheckSetting, "isEmulated">;
 }
 
 /**
@@ -30,23 +30,51 @@ export function liveApplicationOf(
   rig: RealRig,
   spec: ClusterSpec,
   requestFile: string | undefined,
+  env: Readonly<Record<string, string | undefined>>,
 ): LiveApplication | undefined {
   const guest = configuredGuestOf(spec);
   const isService = guest.hasApplication === true;
-  const { requests } = traitsOf(requestFile);
-  if (!isService && requests === undefined) return undefined;
+  if (!isService && requestFile === undefined) return undefined;
   const site = isService ? applicationSiteOf(spec) : "a";
-  if (requests === undefined) return { site };
+  if (requestFile === undefined) return { site };
   const address = rig.clients()[site === "a" ? 0 : 1];
   invariant(address !== undefined, "the application's site has a switch");
   // The requests use its address and its tunnel, and never the guest's client.
-  const target = guestEndpoint(address, guest.client ?? KV_CLIENT, () => undefined);
-  const endpoint = requests.open({ clock: rig.clientClock, target }).endpoint(target);
-  return { site, dial: () => endpoint.dial({ timeoutMs: WRITE_TIMEOUT_MS, keepAlive: false }) };
+  const endpoint = guestEndpoint(address, guest.client ?? KV_CLIENT, () => undefined);
+  const target = { ...endpoint, services: servicesOfMembers(rig) };
+  const outline = JSON.parse(env[OUTLINE_VARIABLE] ?? "{}") as Partial<Outline>;
+  const services = outline.takesCommands === true ? (outline.members ?? []) : [];
+  const file = requestFileAt(requestFile);
+  return { site, requests: { file, clock: rig.clientClock, target, services } };
 }
 
-/** The application's row in `status`, and its card in the console. */
-export function applicationFacts({ application }: ClusterStatus): readonly Fact[] {
+/** The application's rows in `status`, and its cards in the console. */
+export function applicationFacts(status: ClusterStatus): readonly Fact[] {
+  return [...servingFacts(status), ...lostWriteFacts(status)];
+}
+
+/** The sum of the recorded incidents, or before the first one whether they will be checked. */
+function lostWriteFacts({ application, incidents = [] }: ClusterStatus): readonly Fact[] {
+  if (application?.readBack === undefined) return [];
+  const { state, reads, notes } = application.readBack;
+  const label = "lost writes";
+  const remarks = {
+    testing: ["the reads are being tested"],
+    ready: [`checked by ${reads.join(", ")}`, ...notes],
+    "not-checked": notes,
+  }[state];
+  if (incidents.length > 0) {
+    const total = lostWritesInAll(incidents);
+    const halfDone = { ...halfDoneInAll(incidents), label: "half done" };
+    const lost = { ...total, detail: [total.detail, ...remarks].join("; ") };
+    return halfDone.tone === "fail" ? [lost, halfDone] : [lost];
+  }
+  const detail = remarks.join("; ");
+  if (state === "ready") return [{ label, value: "no incident yet", detail }];
+  return [{ label, value: "not checked", detail, tone: "unknown" }];
+}
+
+function servingFacts({ application }: ClusterStatus): readonly Fact[] {
   if (application === undefined) return [];
   const { site, writes, error = "no reply", isDown } = application;
   const label = "application";

@@ -4,6 +4,7 @@
  * the loss of either host.
  */
 
+import { isReplicating } from "../../../harness/record/dr.ts";
 import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
 import { isCut } from "../../faults/link-cuts.ts";
@@ -59,6 +60,8 @@ export function hostStateName(view: HostView, vm: VmStatus | undefined): string 
   if (derived === "redirect")
     return right === "sole" ? "serving its disk to the peer" : "using the peer's disk";
   if (derived === "duplex" && vm?.redundant === false) return "in sync";
+  if (derived === "pre-elected")
+    return right === "ceded" ? "in sync (needs its peer)" : "in sync (pre-elected to continue)";
   return stateName(derived ?? "starting");
 }
 
@@ -100,4 +103,13 @@ function obstacleOf(
     detail: `${detail}: its peer is pre-elected, as when heartbeats are confirmed too late or a quorum service is out of reach`,
     hint: `Repair the links, or ${STEPS.longerTimeout}.`,
   };
+}
+
+/** Whether the VM has all the protection that the operator has set up. */
+export function isProtected(vm: VmStatus, { dr, pool }: ClusterStatus, rig: RealRig): boolean {
+  if (dr !== undefined && !isReplicating(dr)) return false;
+  if (vm.level === null || dr?.active?.site === "recovery") return vm.active !== null;
+  if (pool !== undefined || rig.topology.services.length > 0) return vm.redundant;
+  // Without a quorum service, one host may never continue standalone.
+  return vm.inSync === true && vm.hosts.every(({ host }) => hasClientNetwork(host, vm, rig));
 }

@@ -5,6 +5,8 @@
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
+import { writeTotalOf } from "../../../reports/model/game-day.ts";
+import { isFinal } from "../../../reports/model/lost-writes.ts";
 import { isServed } from "../../run/steps/converge.ts";
 import { isUnchecked } from "./availability.ts";
 import type { LiveContext } from "./context.ts";
@@ -30,6 +32,18 @@ function ofVm(
     help,
     labelNames: ["vm"],
     read: ({ vms = [] }, context) => vms.map((vm) => [[vm.vm], read(vm, context)]),
+  };
+}
+
+/** A write that a queue may still deliver must not raise an alert, so only final figures count. */
+function ofWrites(help: string, kind: "lost" | "halfDone"): GaugeDefinition {
+  return {
+    help,
+    labelNames: ["vm"],
+    read: ({ vm, incidents = [] }) => {
+      const settled = incidents.filter(({ writes }) => writes !== undefined && isFinal(writes));
+      return [[[vm], writeTotalOf(settled, kind).count]];
+    },
   };
 }
 
@@ -121,6 +135,17 @@ const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
       const sites = last?.pings === undefined ? [] : Object.entries(last.downtimeBySiteMs);
       return sites.map(([site, downtimeMs]) => [[site], downtimeMs / 1_000]);
     },
+  },
+  lost_writes: ofWrites("Acknowledged writes that are lost, over the recorded incidents.", "lost"),
+  half_done_writes: ofWrites(
+    "Unacknowledged writes that are half done, over the recorded incidents.",
+    "halfDone",
+  ),
+  unchecked_incidents: {
+    help: "The recorded incidents that are not checked for lost writes, or not yet.",
+    labelNames: ["vm"],
+    read: ({ vm, incidents = [], application }) =>
+      application?.readBack ? [[[vm], writeTotalOf(incidents, "lost").unchecked]] : [],
   },
   alert: {
     help: "1 for each alert that faultline status shows.",

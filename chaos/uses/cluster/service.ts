@@ -28,7 +28,7 @@ import { type ControlServer, startControlServer } from "./control/control-server
 import { retryExited } from "./exits.ts";
 import { IncidentWatch } from "./incidents/watch.ts";
 import { type Op, REQUESTS } from "./requests.ts";
-import { stateOf, statusOf } from "./status.ts";
+import { distanceOf, stateOf, statusOf } from "./status.ts";
 import { keepWritingBack } from "./write-back.ts";
 
 export interface ServiceOptions
@@ -40,6 +40,8 @@ export interface ServiceOptions
   readonly folder: string;
   readonly level: number;
   readonly application?: LiveApplication | undefined;
+  /** The folder of `--data`. */
+  readonly keptIn?: string | undefined;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
   /** The faults that can be injected. Default: the built-in ones. */
@@ -114,6 +116,8 @@ export class ClusterService implements LiveContext {
       rig,
       application: options.application,
       status: () => stateOf(this),
+      distance: () => distanceOf(this),
+      keptIn: options.keptIn,
       isChanging: () => this.#pendingActs > 0,
       onError: options.onError,
     });

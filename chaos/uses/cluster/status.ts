@@ -28,17 +28,19 @@ export function statusOf(context: LiveContext): ClusterStatus {
     .map((vm) => withReplies(vm, incidents.silentSites(vm.vm), incidents.whyUnchecked(vm.vm)))
     .map((vm) => withMembers(vm, rig, reported.dr));
   const application = incidents.application();
-  const status = { ...reported, vms, ...(application && { application }), ...distanceOf(context) };
-  const alerts = alertsOf(status, context);
-  return { ...status, alerts, incidents: incidents.list() };
+  const distance = distanceOf(context);
+  const apart = distance !== undefined && distance.rttMs > 0 && { distance };
+  const found = { vms, ...(application && { application }), ...apart };
+  const status = { ...reported, ...found, incidents: incidents.list() };
+  return { ...status, alerts: alertsOf(status, context) };
 }
 
 /** Real sites have a round trip, but no known distance. */
-function distanceOf(context: LiveContext): Pick<ClusterStatus, "distance"> {
-  const now = usesRealSites(context.rig.bed) ? null : distanceNow(context);
-  if (now === null || now.rttMs === 0) return {};
-  const { rttMs, routeFactor, unit } = now;
-  return { distance: { miles: Number(milesOfRtt(rttMs, routeFactor).toFixed(1)), rttMs, unit } };
+export function distanceOf(context: LiveContext): ClusterStatus["distance"] {
+  if (usesRealSites(context.rig.bed)) return undefined;
+  const { routeFactor, unit } = context;
+  const rttMs = distanceNow(context)?.rttMs ?? 0;
+  return { miles: Number(milesOfRtt(rttMs, routeFactor).toFixed(1)), rttMs, unit };
 }
 
 /** What the hosts report: the status without the probe's findings, alerts and incidents. */

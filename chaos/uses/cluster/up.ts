@@ -40,6 +40,7 @@ import { liveApplicationOf } from "./application.ts";
 import { checkName, clusterFolder, noteStarting, refuseTaken } from "./control/cluster-file.ts";
 import { keepLogs } from "./logs.ts";
 import { patienceFor } from "./patience.ts";
+import { distanceToKeep, keepDistance, restartIn, wasRunning } from "./restart.ts";
 import { ClusterService, type ServiceOptions } from "./service.ts";
 
 export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
@@ -93,6 +94,13 @@ export async function withCluster(
   host: UpEnvironment,
   use: Use,
 ): Promise<void> {
+  if (options.controller && options.distance === undefined && options.rtt === undefined) {
+    const distance = distanceToKeep(host.env["FAULTLINE_DISTANCE"]);
+    return withCluster({ ...options, distance }, host, (service, spec) => {
+      keepDistance(distance);
+      return use(service, spec);
+    });
+  }
   if (options.data === undefined) return runAtEachLevel(options, host, use);
   requirePosix();
   const folder = resolve(host.cwd, options.data);
@@ -194,12 +202,10 @@ async function runCluster(
   sweepAtExit(runDir);
   const bed = { runDir, scenario, env, signal, isKept: true, mayBreakDisks: true, onProgress };
   const dataDir = data === undefined ? join(runDir, "disks") : resolve(cwd, data);
-  const starting = startSystem(controller ? "compose" : "local", spec, {
-    ...bed,
-    dataDir: data === undefined ? undefined : dataDir,
-    port,
-    number,
-  });
+  const keptIn = data === undefined ? undefined : dataDir;
+  const isRestart = controller && (await wasRunning());
+  const place = { ...bed, dataDir: keptIn, port, number };
+  const starting = startSystem(controller ? "compose" : "local", spec, place);
   const rig = await starting.catch((error: unknown) => {
     if (signal.aborted) return null;
     throw error;
@@ -224,8 +230,10 @@ async function runCluster(
       folder,
       planRestart: controller || systemOf(spec).vms === undefined ? undefined : planRestart,
       dataDir: controller ? undefined : dataDir,
+      keptIn,
       onError,
     });
+    if (isRestart) recordRestart(service);
     await untilUp(service, options, host, deadline)
       .then((isUp) => (isUp ? use(service, spec) : undefined))
       .finally(() => service.close());
@@ -251,8 +259,21 @@ function describe(
     routeFactor: Number(routeFactor ?? ROUTE_FACTOR.default),
     unit: /k/i.test(String(distance)) ? "km" : "mi",
     guest: configuredGuestOf(spec),
-    application: liveApplicationOf(rig, spec, requestFile),
+    application: liveApplicationOf(rig, spec, requestFile, env),
   };
+}
+
+function recordRestart(service: ClusterService): void {
+  const { rig, incidents } = service;
+  for (const { vm, redundant } of service.status().vms ?? []) {
+    const incident = restartIn({
+      vm,
+      events: rig.events(),
+      now: rig.now(),
+      isRedundant: redundant,
+    });
+    if (incident !== undefined) incidents.add(incident);
+  }
 }
 
 const isSettled = (rig: Rig): boolean => rig.isRedundant() || isDegraded(rig);

@@ -56,7 +56,7 @@ await t.test(
     t.equal((await running).exitCode, 0);
     t.match(
       readdirSync(join(cwd, "data")).sort().join(" "),
-      /^before-level1-\w+ before-level2-\w+ storage.disk$/,
+      /^before-level1-\w+ before-level2-\w+ incidents.json storage.disk$/,
     );
   },
 );

@@ -26,13 +26,16 @@ export function uncheckedAlerts({ vms = [] }: ClusterStatus): readonly ClusterAl
 
 /** @param cure the hint that undoes the known faults and exits; null if there are none */
 export function applicationAlerts(
-  { application }: ClusterStatus,
+  { application, incidents = [] }: ClusterStatus,
   cure: string | null,
 ): readonly ClusterAlert[] {
   if (application?.writes !== "not-serving") return [];
   const detail = `the application acknowledges no write (${application.error ?? "no reply"})`;
   const hint = cure ?? "Read the application's log. It may not have reconnected to the guest.";
-  return [{ code: "no-writes", details: [detail], hint }];
+  const open = incidents.findLast(({ state }) => state === "open");
+  const isAtLostSite = open?.waits?.some((wait) => wait.for === "site") === true;
+  const site = isAtLostSite ? [`it is at the lost site ${application.site}`] : [];
+  return [{ code: "no-writes", details: [detail, ...site], hint }];
 }
 
 /** @param failure why the incidents could not be saved; null if they were */

@@ -34,10 +34,22 @@ export interface HostHealth {
 
 export type ProbeAnswer = "serving" | "not-serving" | "not-checked";
 
+/** Whether the request file's reads can find lost writes. */
+export interface ReadsStatus {
+  /** `testing` until their proof has ended. An incident before that is not checked. */
+  readonly state: "testing" | "ready" | "not-checked";
+  /** The names of those that are used. */
+  readonly reads: readonly string[];
+  /** Why the others are not. */
+  readonly notes: readonly string[];
+}
+
 export interface ApplicationStatus {
   readonly site: string;
   /** Present with a request file. `not-checked` until the first write is acknowledged. */
   readonly writes?: ProbeAnswer;
+  /** Present with a request file. */
+  readonly readBack?: ReadsStatus;
   /** Why the last write failed. */
   readonly error?: string;
   /** The guest does not reply at the application's site, or no write is acknowledged. */
@@ -113,11 +125,7 @@ export interface ClusterStatus {
   /** Present if the guest is a compose service, or has a request file. */
   readonly application?: ApplicationStatus;
   /** Present if the links add a distance between two sites. `unit` is the user's. */
-  readonly distance?: {
-    readonly miles: number;
-    readonly rttMs: number;
-    readonly unit: "mi" | "km";
-  };
+  readonly distance?: NonNullable<Incident["distance"]>;
   readonly proxy: string;
   /** Microseconds since the cluster began starting. */
   readonly now: Micros;

@@ -4,6 +4,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import {
   INCIDENTS_FILE,
+  type Incident,
+  notChecked,
   readIncidents,
   type StoredIncident,
   writeIncidents,
@@ -12,6 +14,10 @@ import { messageOf } from "../../../../harness/support/errors.ts";
 
 const KEPT_MAX = 100;
 
+type Key = Pick<Incident, "vm" | "startedAt">;
+/** What is learnt beside the tracker, also after an incident has ended. */
+type Notes = Pick<Incident, "distance" | "waits" | "writes">;
+
 export class IncidentStore {
   /** Why the last save has failed, or null. */
   failure: string | null = null;
@@ -19,6 +25,8 @@ export class IncidentStore {
   readonly #onError: (message: string) => void;
   readonly #folders: readonly string[];
   #ended: readonly StoredIncident[] = [];
+  /** Those of the open incidents. */
+  readonly #notes = new Map<string, Notes>();
   #isSaved = false;
 
   /** @param folders each gets the file. The incidents in the first are taken over */
@@ -30,6 +38,7 @@ export class IncidentStore {
     try {
       if (existsSync(join(first, INCIDENTS_FILE)))
         for (const incident of readIncidents(first).incidents) this.add(incident);
+      this.endReading();
     } catch (error: unknown) {
       onError(`earlier incidents are left out: ${messageOf(error)}`);
     }
@@ -38,13 +47,37 @@ export class IncidentStore {
   /** Takes an incident that is no longer watched. */
   add(incident: StoredIncident): void {
     const state = incident.state === "open" ? "interrupted" : incident.state;
-    this.#ended = [...this.#ended, { ...incident, state } as const].slice(-KEPT_MAX);
+    const ended = { ...this.#withNotes(incident), state } as const;
+    this.#notes.delete(keyOf(incident));
+    this.#ended = [...this.#ended, ended].slice(-KEPT_MAX);
     this.#isSaved = false;
+  }
+
+  note(incident: Key, notes: Notes): void {
+    const key = keyOf(incident);
+    const index = this.#ended.findLastIndex((other) => keyOf(other) === key);
+    const ended = this.#ended[index];
+    if (ended === undefined) this.#notes.set(key, { ...this.#notes.get(key), ...notes });
+    else this.#ended = this.#ended.with(index, { ...ended, ...notes });
+    this.#isSaved = false;
+  }
+
+  /** The writes of the incidents so far will not be read any more. */
+  endReading(): void {
+    for (const incident of this.#ended) {
+      const { writes } = incident;
+      if (writes?.state === "pending" || writes?.state === "waiting")
+        this.note(incident, { writes: notChecked("the recording stopped first", writes) });
+    }
+  }
+
+  #withNotes(incident: StoredIncident): StoredIncident {
+    return { ...incident, ...this.#notes.get(keyOf(incident)) };
   }
 
   /** Oldest first. */
   list(open: readonly StoredIncident[]): readonly StoredIncident[] {
-    return [...this.#ended, ...open].sort(
+    return [...this.#ended, ...open.map((incident) => this.#withNotes(incident))].sort(
       (left, right) => Date.parse(left.startedAt) - Date.parse(right.startedAt),
     );
   }
@@ -65,4 +98,8 @@ export class IncidentStore {
     this.failure = failure;
     this.#isSaved = failure === null;
   }
+}
+
+function keyOf({ vm, startedAt }: Key): string {
+  return `${vm} ${startedAt}`;
 }

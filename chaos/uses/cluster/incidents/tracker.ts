@@ -140,8 +140,9 @@ export class IncidentTracker {
       for (const site of sites) this.#pings.sites.get(site)?.stalled({ ...stall, from });
   }
 
-  isOpen(): boolean {
-    return this.#open !== null;
+  /** The `startedAt` of the open incident. */
+  openedAt(): string | undefined {
+    return this.#open?.startedAt;
   }
 
   sampled(point: CurvePoint): void {

@@ -10,7 +10,6 @@ import { RedundancyReports } from "../../../../harness/check/recovery/redundancy
 import { usesContainers } from "../../../../harness/record/beds.ts";
 import { concerns } from "../../../../harness/record/by-vm.ts";
 import type { CurvePoint } from "../../../../harness/record/divergence.ts";
-import { isReplicating } from "../../../../harness/record/dr.ts";
 import { eventFold, eventsAfter } from "../../../../harness/record/event-fold.ts";
 import type { Incident, StoredIncident } from "../../../../harness/record/incidents.ts";
 import type { Micros, RunEvent } from "../../../../harness/record/types.ts";
@@ -18,21 +17,25 @@ import type { GuestPing } from "../../../../harness/rig/client.ts";
 import type { RealRig } from "../../../../harness/rig/rig.ts";
 import { CHART_SECONDS } from "../../../../reports/console/view.ts";
 import type { LiveApplication } from "../application.ts";
-import { hasClientNetwork } from "../availability.ts";
+import { hasClientNetwork, isProtected } from "../availability.ts";
 import type { ApplicationStatus, ClusterStatus, VmStatus } from "../control/control.ts";
+import { ApplicationWatch } from "./application-watch.ts";
 import { causesOf, frozenIn, reportFreezes, reportUnreachable } from "./causes.ts";
 import { DiskStalls } from "./disk-stalls.ts";
-import { EMULATED_WRITE_PACE, paceOf, WRITE_PACE } from "./pace.ts";
+import { paceOf } from "./pace.ts";
 import { PingProbe } from "./ping-probe.ts";
 import { IncidentStore } from "./store.ts";
 import { ruleBrokenBy, takeoverIn } from "./takeover.ts";
 import { type Cause, IncidentTracker, type TrackerOptions } from "./tracker.ts";
-import { WriteProbe } from "./write-probe.ts";
+import { Waits } from "./waits.ts";
 
 export interface WatchOptions {
   readonly rig: RealRig;
   readonly application?: LiveApplication | undefined;
   readonly status: () => ClusterStatus;
+  readonly distance?: () => Incident["distance"];
+  /** The folder of `--data`. It keeps the incidents from one start to the next. */
+  readonly keptIn?: string | undefined;
   /** A request, such as a fault, is under way, and the status may not list it yet. */
   readonly isChanging: () => boolean;
   readonly onError: (message: string) => void;
@@ -76,30 +79,28 @@ export class IncidentWatch {
   readonly #stops: (() => void)[] = [];
   /** The VM that the application uses. */
   readonly #firstVm: string;
-  #writeProbe: WriteProbe | undefined;
+  readonly #waits = new Map<string, Waits>();
+  readonly #application: ApplicationWatch | undefined;
   #lastTurnAt: Micros;
   #lastEvent: RunEvent | undefined;
   #isAuditing = false;
   #frozen: readonly string[] = [];
 
   constructor(options: WatchOptions) {
-    const { rig, onError } = options;
+    const { rig, onError, keptIn } = options;
     const { name, vm: system, vms = [], runDir } = options.status();
     this.#options = options;
     this.#firstVm = vms[0]?.vm ?? system;
     this.#lastTurnAt = rig.now();
     // The controller's run folder is temporary, and its volume outlasts a restart.
-    this.#store = new IncidentStore(
-      name,
-      usesContainers(rig.bed) ? [STATE, runDir] : [runDir],
-      onError,
-    );
+    const lasting = usesContainers(rig.bed) ? STATE : keptIn;
+    this.#store = new IncidentStore(name, [...(lasting ? [lasting] : []), runDir], onError);
     this.#ping = rig.ping?.();
     if (this.#ping === undefined)
       this.#track(system, { sites: [], resolutionMs: OBSERVE_EVERY_MS });
     else for (const vm of vms) this.#probe(vm, vms.length, this.#ping);
     for (const vm of vms) this.#notePlacement(vm, undefined);
-    this.#startWrites();
+    this.#application = this.#startWrites();
     rig.followDivergence?.((vm, sample) => this.#takePoint(vm, { ...sample, at: rig.now() }));
     const observing = setInterval(() => this.#observe(), OBSERVE_EVERY_MS);
     const saving = setInterval(() => this.#save(), SAVE_EVERY_MS);
@@ -113,6 +114,12 @@ export class IncidentWatch {
   /** Oldest first. */
   list(): readonly Incident[] {
     return this.#store.list(this.#open()).map(({ curve: _curve, ...incident }) => incident);
+  }
+
+  /** Takes one that had ended before the watch began. */
+  add(incident: StoredIncident): void {
+    this.#store.add({ ...incident, ...this.#distance() });
+    this.#save();
   }
 
   /** The sites at which the probe gets no reply from this VM. All of them while its disk stalls. */
@@ -139,10 +146,9 @@ export class IncidentWatch {
   application(): ApplicationStatus | undefined {
     const site = this.#options.application?.site;
     if (site === undefined) return undefined;
-    const writes = this.#writeProbe && this.#trackers.get(this.#firstVm)?.writes();
-    const error = this.#writeProbe?.error;
-    const isDown = writes === "not-serving" || this.silentSites(this.#firstVm).includes(site);
-    return { site, ...(writes && { writes }), ...(error !== undefined && { error }), isDown };
+    const measured = this.#application?.status();
+    const isSilent = this.silentSites(this.#firstVm).includes(site);
+    return { site, ...measured, isDown: measured?.writes === "not-serving" || isSilent };
   }
 
   /** Why the last save has failed, or null. */
@@ -157,7 +163,7 @@ export class IncidentWatch {
 
   /** Call before changing the cluster, so that its effect is measured at the finest resolution. */
   async quicken(): Promise<void> {
-    const probes = [...this.#probes.values(), this.#writeProbe ?? []].flat();
+    const probes = [...this.#probes.values(), this.#application ?? []].flat();
     const replies = probes.map((probe) => probe.quicken());
     await Promise.race([Promise.all(replies), pause(QUICKEN_WITHIN_MS)]);
   }
@@ -177,6 +183,7 @@ export class IncidentWatch {
   close(): void {
     for (const stop of this.#stops) stop();
     for (const incident of this.#open()) this.#store.add(incident);
+    this.#store.endReading();
     this.#trackers.clear();
     this.#save();
   }
@@ -197,6 +204,7 @@ export class IncidentWatch {
     });
     this.#trackers.set(vm, tracker);
     this.#reports.set(vm, new RedundancyReports());
+    this.#waits.set(vm, new Waits());
     return tracker;
   }
 
@@ -228,35 +236,34 @@ export class IncidentWatch {
     for (const probe of probes) this.#stops.push(() => probe.stop());
   }
 
-  #startWrites(): void {
-    const session = this.#options.application?.dial?.();
-    if (session === undefined) return;
-    const probe = new WriteProbe({
-      session,
-      pace: this.#ping?.isEmulated === true ? EMULATED_WRITE_PACE : WRITE_PACE,
-      onSent: () => {
-        const end = this.#trackers.get(this.#firstVm)?.writeLog.sent(this.#now());
-        return (kind) => end?.(this.#now(), kind);
-      },
-      onFailed: () => this.#trackers.get(this.#firstVm)?.writeFailed(),
-      onAcknowledged: ({ periodMs, lateMs, latencyMs }) => {
-        this.#trackers.get(this.#firstVm)?.acknowledged(this.#now(), periodMs, lateMs);
+  #startWrites(): ApplicationWatch | undefined {
+    const requests = this.#options.application?.requests;
+    const vm = this.#firstVm;
+    const tracker = this.#trackers.get(vm);
+    if (requests === undefined || tracker === undefined) return undefined;
+    const application = new ApplicationWatch({
+      requests: { ...requests, isEmulated: this.#ping?.isEmulated === true },
+      tracker,
+      now: () => this.#now(),
+      onFigures: (startedAt, writes) => this.#store.note({ vm, startedAt }, { writes }),
+      onAcknowledged: (latencyMs) => {
         for (const listener of this.listeners) listener.acknowledged?.(latencyMs);
       },
     });
-    this.#writeProbe = probe;
-    this.#stops.push(() => probe.stop());
+    this.#stops.push(() => application.stop());
+    return application;
   }
 
   /** Reads the clock, after telling the trackers of any time that the harness itself has cost. */
   #now(): Micros {
     const now = this.#options.rig.now();
-    if (this.#isAuditing || now - this.#lastTurnAt > STALLED_US) {
+    const isStalled = now - this.#lastTurnAt > STALLED_US;
+    if (this.#isAuditing || isStalled) {
       for (const tracker of this.#trackers.values()) {
         tracker.excuse(this.#lastTurnAt, now);
         if (!this.#isAuditing) tracker.wasUnwatched(now);
       }
-    }
+    } else this.#application?.excuseSlowRead(this.#lastTurnAt, now);
     this.#lastTurnAt = now;
     return now;
   }
@@ -274,6 +281,7 @@ export class IncidentWatch {
       const vm = status.vms?.find((other) => other.vm === name);
       if (vm !== undefined) this.#takeHostReports(vm, tracker, now);
       const causes = causesOf(name, status, rig);
+      const earlier = tracker.openedAt();
       const ended = tracker.observe({
         now,
         causes,
@@ -284,13 +292,30 @@ export class IncidentWatch {
         // Only the status shows whether a pool has room for another failure.
         changes: (status.pool ? undefined : this.#reports.get(name)?.take(own)) ?? [],
       });
-      if (vm !== undefined) this.#notePlacement(vm, tracker.isOpen() ? causes.at(-1) : undefined);
-      if (tracker.isOpen())
-        for (const probe of this.#probes.get(name) ?? []) probe.quickenIfCheap();
-      if (ended === null) continue;
-      this.#store.add(ended);
-      this.#save();
+      const startedAt = tracker.openedAt();
+      if (ended !== null) this.#store.add(ended);
+      if (startedAt !== undefined) this.#noteOpen({ vm: name, startedAt }, vm, earlier);
+      if (vm !== undefined) this.#notePlacement(vm, startedAt ? causes.at(-1) : undefined);
+      if (name === this.#firstVm)
+        this.#application?.observe(causes, vm?.active, this.#options.isChanging());
+      if (ended !== null) this.#save();
     }
+  }
+
+  /** @param earlier the start of the incident that was open at the last observation */
+  #noteOpen(key: Pick<Incident, "vm" | "startedAt">, vm?: VmStatus, earlier?: string): void {
+    const { rig, application } = this.#options;
+    for (const probe of this.#probes.get(key.vm) ?? []) probe.quickenIfCheap();
+    if (key.startedAt !== earlier) this.#store.note(key, this.#distance());
+    if (vm === undefined) return;
+    const silentSites = this.silentSites(key.vm);
+    const situation = { now: rig.now(), vm, silentSites, site: application?.site };
+    this.#store.note(key, this.#waits.get(key.vm)?.take(key.startedAt, situation) ?? {});
+  }
+
+  #distance(): Pick<Incident, "distance"> {
+    const distance = this.#options.distance?.();
+    return distance === undefined ? {} : { distance };
   }
 
   /** Adds what no ping shows: a wait for the disk, and the service of a guest that ignores pings. */
@@ -355,13 +380,4 @@ export class IncidentWatch {
 
 function eventsOf(vm: string, rig: RealRig): readonly RunEvent[] {
   return rig.events().filter((event) => concerns(event, vm));
-}
-
-/** Whether the VM has all the protection that the operator has set up. */
-function isProtected(vm: VmStatus, { dr, pool }: ClusterStatus, rig: RealRig): boolean {
-  if (dr !== undefined && !isReplicating(dr)) return false;
-  if (vm.level === null || dr?.active?.site === "recovery") return vm.active !== null;
-  if (pool !== undefined || rig.topology.services.length > 0) return vm.redundant;
-  // Without a quorum service, one host may never continue standalone.
-  return vm.inSync === true && vm.hosts.every(({ host }) => hasClientNetwork(host, vm, rig));
 }

@@ -69,6 +69,8 @@ export interface Outline {
   readonly volumes?: readonly GuestVolume[];
   /** As in the manifest. */
   readonly takesCommands?: true;
+  /** The names of the members that take them. Only a live cluster needs these. */
+  readonly members?: readonly string[];
   /** By any service of the user's file. */
   readonly published: readonly PublishedPort[];
 }

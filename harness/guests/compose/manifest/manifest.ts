@@ -5,7 +5,7 @@
  */
 
 export interface Manifest {
-  /** The clients of a run may run commands in the members. */
+  /** The clients of a run, or a live controller, may run commands in the members. */
   readonly takesCommands?: true;
   /** Each follows the members that it depends on. */
   readonly members: readonly Launch[];

@@ -12,6 +12,7 @@ import { GENERATED_FILE } from "../../../docker/file/model.ts";
 import { sourcesOf } from "../../../docker/file/sources.ts";
 import type { SiteName } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { traitsOf } from "../../../workload/traits.ts";
 import { BUSYBOX, RUNTIME } from "../manifest/layout.ts";
 import { manifestOf } from "../plan/launch.ts";
 import { inputsOf, mirroredMountsOf } from "../plan/mounts.ts";
@@ -109,8 +110,11 @@ function textOf(request: Request, guest: LayeredGuest, values: Values): string {
   const { ports } = request;
   const { members } = guest;
   const settings = members.map((member) => ({ ...member.settings, ...inputsOf(member, guest) }));
-  const manifest = withoutSecrets(manifestOf(guest, ports), guest, values);
-  const cluster = clusterOf(guest, ports.outline, { ...placeAmong(settings, guest), manifest });
+  const commands = hasCommands(request) && ({ takesCommands: true } as const);
+  const manifest = { ...withoutSecrets(manifestOf(guest, ports), guest, values), ...commands };
+  const names = commands && { members: members.map(({ name }) => name) };
+  const outline = { ...ports.outline, ...commands, ...names };
+  const cluster = clusterOf(guest, outline, { ...placeAmong(settings, guest), manifest });
   const { controller, [SETUP]: setup } = cluster.services;
   const frontName = `switch-${request.site}`;
   const front = cluster.services[frontName] as ShippedService;
@@ -131,6 +135,12 @@ function textOf(request: Request, guest: LayeredGuest, values: Values): string {
   const volumes = { ...cluster.volumes, ...imageVolumesOf(guest) };
   const documents = [...earlierDocumentsOf(guest), { ...cluster, services, volumes }];
   return documents.map(composeText).join("---\n");
+}
+
+/** The controller can run commands in the members only if the request file needs that. */
+function hasCommands({ requests, guest }: Request): boolean {
+  const services = traitsOf(requests?.file).requests?.services() ?? [];
+  return services.some(({ text }) => guest.members.some(({ name }) => name === text));
 }
 
 /** It does not depend on the application, which depends on it. */

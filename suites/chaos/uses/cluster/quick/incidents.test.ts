@@ -280,7 +280,7 @@ await t.test("the incidents of 229772ca open whole, without a count of outages",
   t.has(incidents, [{ causes: ["restart-host of a"], state: "over" }]);
   t.same(
     incidents.flatMap(incidentFacts).map(({ label }) => label),
-    ["no reply for", "peak divergence", "redundancy"],
+    ["no reply for", "lost writes", "peak divergence", "redundancy"],
   );
 });
 
@@ -349,7 +349,12 @@ await t.test("with writes, the downtime ends at the first acknowledgement", asyn
   ]);
   script.cause("delay-link of a");
   script.run(2_000);
-  t.match(rowsOf(script.ended[1]), [/^downtime: at most 100 ms/, /^no reply/, /^outages: 0/]);
+  t.match(rowsOf(script.ended[1]), [
+    /^downtime: at most 100 ms/,
+    /^no reply/,
+    /^lost writes: not checked/,
+    /^outages: 0/,
+  ]);
   script.hasWrites = false;
   script.run(2_000);
   t.has(script.tracker.current(), { causes: ["failure of writes"], redundantMs: 0 });
