@@ -34,6 +34,15 @@ interface Downtime {
   wasBusy?: boolean;
 }
 
+export interface Sites {
+  /** That of the probe. */
+  readonly own: string;
+  /** The cluster has found an outage there. */
+  readonly isDown: boolean;
+  /** The others at which the VM replies. */
+  readonly served: readonly string[];
+}
+
 const lengthOf = ({ from, to }: Span): number => to - from;
 
 /** Times are seconds. */
@@ -88,11 +97,13 @@ export class LatencySeries {
   /**
    * Ends the current point of the chart. `faults` are in the order of their injection.
    * @param recorded the cluster's last incident, which replaces this series' own downtime
+   * @param sites for a VM
    */
   advance(
     now: number,
     faults: readonly FaultSpan[],
     recorded?: Fact,
+    sites?: Sites,
   ): Pick<ChartView, "points" | "facts"> {
     const latencies = this.#latencies.splice(0);
     // A probe that is slower than the chart keeps its value until the next reply is due.
@@ -108,7 +119,10 @@ export class LatencySeries {
     this.#gaps = this.#gaps.filter(({ to }) => to > now - 2 * ATTRIBUTION);
     return {
       points: this.#points,
-      facts: [this.#downtimeFact(now, recorded), this.#latencyFact(now)],
+      facts: [
+        this.#outageFact(now, sites) ?? recorded ?? this.#downtimeFact(),
+        this.#latencyFact(now),
+      ],
     };
   }
 
@@ -139,13 +153,21 @@ export class LatencySeries {
     return now - (this.#acknowledgedAt ?? this.#startedAt);
   }
 
-  #downtimeFact(now: number, recorded: Fact | undefined): Fact {
+  /** Undefined unless the probe is failing now. */
+  #outageFact(now: number, sites: Sites | undefined): Fact | undefined {
+    const isSilent = this.#silence(now) > 2 * Math.max(STALL, this.periodMs / 1_000);
+    if (!isSilent && sites?.isDown !== true) return undefined;
+    const served = sites?.served.map((site) => `the VM replies at site ${site}`) ?? [];
+    return {
+      label: sites === undefined ? "outage now" : `outage at site ${sites.own}`,
+      value: `${this.#silence(now).toFixed(1)} s so far`,
+      detail: [`no ${this.#noun} is succeeding`, ...served].join("; "),
+      tone: "fail",
+    };
+  }
+
+  #downtimeFact(): Fact {
     const label = "last downtime";
-    if (this.#silence(now) > 2 * Math.max(STALL, this.periodMs / 1_000)) {
-      const value = `${this.#silence(now).toFixed(1)} s so far`;
-      return { label, value, detail: `no ${this.#noun} is succeeding`, tone: "fail" };
-    }
-    if (recorded !== undefined) return recorded;
     if (this.#downtime === null) return { label, value: "none", detail: "while a page was open" };
     const { gap, cause } = this.#downtime;
     const value = formatMs(1_000 * lengthOf(gap));

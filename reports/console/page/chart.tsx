@@ -3,12 +3,13 @@ import type { ComponentChild } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import UPlot from "uplot";
 import { counted, formatMs } from "../../model/format.ts";
+import { placeLabels } from "../labels.ts";
 import { CHART_SECONDS, type ChartView } from "../view.ts";
 import { Panel } from "./parts.tsx";
 
 const HEIGHTS = { latency: 150, divergence: 90 };
 const FONT_PIXELS = 11;
-const LABEL_ROWS = 3;
+const LABEL_ROWS = 5;
 
 export function Chart(props: {
   view: ChartView;
@@ -172,15 +173,21 @@ function drawFaults(plot: UPlot, { faults, now }: ChartView): void {
   ctx.font = `${FONT_PIXELS * unit}px system-ui`;
   ctx.textAlign = "left";
   ctx.textBaseline = "top";
+  const places = placeLabels(
+    faults.map(({ label, from }) => ({
+      at: xOf(from),
+      width: ctx.measureText(label).width + 8 * unit,
+    })),
+    { left: bbox.left, width: bbox.width, rows: LABEL_ROWS },
+  );
   for (const [index, { label, from, to }] of faults.entries()) {
     ctx.fillStyle = colour(from === to ? "teal" : "red")();
     ctx.globalAlpha = 0.1;
     ctx.fillRect(xOf(from), bbox.top, xOf(to) - xOf(from), bbox.height);
     ctx.globalAlpha = 1;
     ctx.fillRect(xOf(from), bbox.top, unit, bbox.height);
-    const width = ctx.measureText(label).width + 8 * unit;
-    const x = xOf(from) + width > bbox.left + bbox.width ? xOf(from) - width : xOf(from);
-    ctx.fillText(label, x + 4 * unit, bbox.top + (3 + 13 * (index % LABEL_ROWS)) * unit);
+    const place = places[index];
+    if (place) ctx.fillText(label, place.left + 4 * unit, bbox.top + (3 + 13 * place.row) * unit);
   }
   ctx.restore();
 }

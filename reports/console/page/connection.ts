@@ -54,9 +54,9 @@ export function connect(onUpdate: (update: Update) => void): (message: PageMessa
     socket.onmessage = ({ data }: MessageEvent<string>) => {
       const message = JSON.parse(data) as ServerMessage;
       hasStopped = message.hasStopped === true;
-      if (hasStopped) return drop();
-      schedule(drop, SILENCE_MS);
-      onUpdate({ ...message, phase: "live" });
+      onUpdate({ ...message, phase: hasStopped ? "stopped" : "live" });
+      if (hasStopped) drop();
+      else schedule(drop, SILENCE_MS);
     };
   }
 

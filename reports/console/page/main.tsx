@@ -14,7 +14,12 @@ import { Badge, Panel } from "./parts.tsx";
 
 const NOTICES: Readonly<Partial<Record<Phase, ComponentChild>>> = {
   disconnected: "Disconnected from the cluster, so its state is not known. Reconnecting…",
-  stopped: "The cluster has stopped. This page reconnects if it restarts.",
+  stopped: (
+    <>
+      The cluster has stopped. If it is only changing its level, this page reconnects. A new{" "}
+      <code>faultline up</code> prints a new link.
+    </>
+  ),
   unauthorized: (
     <>
       This page needs a valid token. Open the link that <code>faultline console</code> prints, or

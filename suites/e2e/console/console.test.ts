@@ -34,6 +34,7 @@ await t.test("the web console", NEEDS_BROWSER, async (t) => {
   t.ok(await becomes(page, "healthy"));
   await up.stop();
   t.match(await page.getByRole("alert").innerText(), "The cluster has stopped");
+  t.match(await page.locator(".log li").first().innerText(), "The cluster stopped");
   t.equal(await button(page, "Kill host b").count(), 0);
 });
 
@@ -53,7 +54,7 @@ async function failover(t: Test, { page, cwd }: OpenConsole): Promise<void> {
   t.notMatch(await shows(page, "Alerts", "Click Heal all."), "faultline heal");
   const label = await page.locator("label", { hasText: "Protocol detail" }).boundingBox();
   t.ok(label !== null && label.height < 30, "the checkbox and its label share one line");
-  t.ok(await card(page, /no reply for[\d,]+ ms/));
+  t.ok(await card(page, /^last incident[\d,]+ mswithout a reply after kill-host of a/));
   t.ok(await page.getByLabel(/Marked: .*kill-host of a/).boundingBox());
   t.ok(await card(page, /^divergence[1-9]/), "the console's writes reach only host b");
   t.ok(await page.getByLabel(/Divergence in the last minute: up to [1-9]/).boundingBox());

@@ -1,6 +1,7 @@
 /** The console's page in Chromium, against a server that sends fixed views and has no cluster. */
 import t from "tap";
 import type { WebSocket } from "ws";
+import { recentAlerts } from "../../../chaos/uses/cluster/alerts/recent.ts";
 import {
   FAULT_BUTTONS,
   faultActions,
@@ -9,6 +10,7 @@ import {
 import { activeFact, alertItems } from "../../../chaos/uses/cluster/console/cluster-view.ts";
 import { startConsoleServer } from "../../../chaos/uses/cluster/console/server.ts";
 import type { VmStatus } from "../../../chaos/uses/cluster/control/control.ts";
+import { asRunEvent } from "../../../harness/record/events.ts";
 import type { ClusterView, ServerMessage } from "../../../reports/console/view.ts";
 import { launchBrowser, NEEDS_BROWSER } from "../../support/browser.ts";
 import { becomes, button, shows } from "../../support/console.ts";
@@ -114,4 +116,30 @@ await t.test("the page shows only what it knows", NEEDS_BROWSER, async (t) => {
   t.notMatch(await page.innerText("body"), /redundant|1 of 1/);
   server = await start(server.port);
   t.ok(await becomes(page, "healthy"));
+});
+
+await t.test("an alert that has passed is marked, and then goes", NEEDS_BROWSER, async (t) => {
+  const repair = { source: "host a", what: "alert", code: "blocks-repaired", detail: "2 blocks" };
+  const events = [asRunEvent({ at: 0, ...repair })];
+  let now = 0;
+  const rig = { events: () => events, now: () => now };
+  const server = await startConsoleServer({ address: "127.0.0.1", port: 0, token: "abc" }, (ws) => {
+    const timer = setInterval(() => {
+      const recent = recentAlerts(rig, { noiseBefore: () => [] });
+      const alerts = alertItems({ faults: [], alerts: recent }, {});
+      ws.send(JSON.stringify({ cluster: { ...viewOf({}), alerts }, chart: null }));
+    }, 50);
+    ws.on("close", () => clearInterval(timer));
+  });
+  const browser = await launchBrowser();
+  t.teardown(() => {
+    server.close();
+    return browser.close();
+  });
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${server.port}/#token=abc`);
+  t.match(await shows(page, "Alerts", "blocks-repaired"), /past event\s*host a: 2 blocks/);
+  t.equal(await page.locator(".alerts .unknown").count(), 0, "it has no warning colour");
+  now = 30_000_000;
+  t.notMatch(await shows(page, "Alerts", "No alerts"), "blocks-repaired");
 });

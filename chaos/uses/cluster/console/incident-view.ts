@@ -2,10 +2,12 @@
 
 import type { CurvePoint } from "../../../../harness/record/divergence.ts";
 import type { Incident } from "../../../../harness/record/incidents.ts";
+import type { Sites } from "../../../../reports/console/latency-series.ts";
 import type { DivergencePoint } from "../../../../reports/console/view.ts";
 import type { Fact } from "../../../../reports/model/fact.ts";
 import { counted, seconds } from "../../../../reports/model/format.ts";
-import { aftermathFacts, gapFacts } from "../../../../reports/model/incidents.ts";
+import { aftermathFacts, causesText, gapFacts } from "../../../../reports/model/incidents.ts";
+import type { ClusterStatus } from "../control/control.ts";
 
 export function divergencePoints(
   curve: readonly CurvePoint[],
@@ -43,6 +45,23 @@ export function lastIncidentFact(last: Incident | undefined): Fact {
     return { label: "last incident", value: "none", detail: "no fault, failover or silence" };
   const [fact] = gapFacts(last);
   const hasWrites = last.pings !== undefined;
-  const detail = [`after ${last.causes.join(", ")}`, fact.detail ?? []].flat().join(", ");
-  return { ...fact, ...(hasWrites && { label: "last downtime" }), detail };
+  const after = `${hasWrites ? "" : "without a reply "}after ${causesText(last)}`;
+  const detail = [after, fact.detail ?? []].flat().join(", ");
+  return { ...fact, label: hasWrites ? "last downtime" : "last incident", detail };
+}
+
+/** Another site counts as served only once the pings have shown that the target's is not. */
+export function sitesFor(
+  target: { readonly vm: string; readonly site: string },
+  { vms = [], application }: Pick<ClusterStatus, "vms" | "application">,
+  silentSites: readonly string[],
+): Sites {
+  const vm = vms.find((other) => other.vm === target.vm);
+  const isSilent = silentSites.includes(target.site);
+  const all = isSilent && vm?.serving === true ? ["a", "b"].slice(0, vm.clients.length) : [];
+  return {
+    own: target.site,
+    isDown: application?.writes === "not-serving",
+    served: all.filter((site) => !silentSites.includes(site)),
+  };
 }

@@ -20,7 +20,7 @@ import type { ClusterService } from "../service.ts";
 import { isOffered } from "./actions.ts";
 import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
-import { divergenceFacts, divergencePoints, lastIncidentFact } from "./incident-view.ts";
+import { divergenceFacts, divergencePoints, lastIncidentFact, sitesFor } from "./incident-view.ts";
 import {
   applicationSource,
   type ChartSource,
@@ -100,7 +100,13 @@ export class Pages {
 
   /** Tells the pages that the cluster is gone, which a lost connection would leave open. */
   announceStop(): void {
-    for (const { socket } of this.#pages) socket.send(encode({ hasStopped: true }));
+    if (this.#pages.size === 0) return;
+    const view = this.#view();
+    const at = seconds(this.#service.rig.now());
+    const stop = { at, text: "The cluster stopped", isNotable: true };
+    const log = { story: [stop, ...view.log.story], detail: [stop, ...view.log.detail] };
+    const text = encode({ cluster: { ...view, log }, hasStopped: true });
+    for (const { socket } of this.#pages) socket.send(text);
   }
 
   close(): void {
@@ -151,7 +157,8 @@ export class Pages {
     const { incidents } = this.#service;
     const last = incidents.list().findLast(({ vm }) => vm === target.vm);
     const curve = incidents.recentCurve(target.vm);
-    const { points, facts } = series.advance(now, faults, lastIncidentFact(last));
+    const sites = sitesFor(target, this.#service.status(), incidents.silentSites(target.vm));
+    const { points, facts } = series.advance(now, faults, lastIncidentFact(last), sites);
     return {
       points,
       divergence: divergencePoints(curve, now),
