@@ -13,7 +13,7 @@ import type { GuestSource } from "../../../../harness/guests/compose/read/source
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { CLUSTER_HOST } from "../../../../harness/workload/clients/http.ts";
-import { notesOnSkipping } from "../../../../harness/workload/requests/commands/uses.ts";
+import { refuseCommandInSetup } from "../../../../harness/workload/requests/commands/uses.ts";
 import { requestFileAt } from "../../../../harness/workload/requests/syntax/file.ts";
 import { type Line, mistake } from "../../../../harness/workload/requests/syntax/mistake.ts";
 import { addressOfUrl, traitsOf } from "../../../../harness/workload/traits.ts";
@@ -41,8 +41,8 @@ export function readLiveRequests(
     );
   const file = resolve(cwd, workload);
   const requests = requestFileAt(file);
-  const { origins, inputs } = requests;
-  const notes = [...requests.notes, ...notesOnSkipping(requests, "a live cluster", false)];
+  const { origins, inputs, notes } = requests;
+  refuseCommandInSetup(requests, "a live cluster");
   const files = Object.keys({ ...inputs.files, ...inputs.binaries });
   for (const path of files) requireReadable(path);
   const stack = { nodes: nodesOf(config) };
