@@ -20,7 +20,7 @@ const FILES = {
   "compose.yml": "services: { db: { image: 'postgres:18' }, app: { image: 'node:24-slim' } }",
   "count.http": `${WRITE}### read-db\nCOUNT db\n### read-file\nEXEC app\ncat {{id}}`,
   "typo.http": "### write\nPOST http://app/\n### read\nCOUNT bd",
-  "setup.http": `### setup\nEXEC app\ntrue\n${WRITE}`,
+  "exec.http": `### setup\nEXEC app\ntrue\n${WRITE}`,
 };
 
 await t.test("an unknown service is refused with its line", { skip }, async (t) => {
@@ -36,9 +36,9 @@ await t.test("so are commands without services, and in a live cluster's setup", 
     status: 4,
     err: /count\.http:6: COUNT and EXEC need the services of a compose file/,
   });
-  t.match(await inProject(cwd, "up --guest redis --workload setup.http"), {
+  t.match(await inProject(cwd, "up --guest redis --workload exec.http"), {
     status: 4,
-    err: /setup\.http:2: a live cluster cannot run an EXEC in the setup/,
+    err: /exec\.http:2: a live cluster cannot run an EXEC in the setup/,
   });
 });
 

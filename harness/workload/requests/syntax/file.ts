@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { addNamesakeSecret, addSecret, isWording } from "../../../support/secrets.ts";
 import { credentialsIn, namesIn } from "./credentials.ts";
@@ -17,7 +17,7 @@ import { type Line, mistake } from "./mistake.ts";
 import { compileReads, needsId, refuseIdleLines } from "./reads.ts";
 import { compileRequest, type Read, type Request, urlOf } from "./request.ts";
 import { nameOf, rolesOf } from "./roles.ts";
-import { type Block, parseSyntax } from "./syntax.ts";
+import { type Block, parseSyntax, type Syntax } from "./syntax.ts";
 import { type Part, render, type Sources } from "./variables.ts";
 
 export type Origin = Line;
@@ -46,6 +46,9 @@ export interface RequestFile {
 export function isRequestFile(workload = ""): boolean {
   return /\.(http|rest)$/i.test(workload) && !workload.includes("://");
 }
+
+/** Every other request file in its folder starts with its variables and requests. */
+export const SETUP_FILE = "setup.http";
 
 const loaded = new Map<string, RequestFile>();
 
@@ -79,8 +82,10 @@ export function parseRequestFile(
 }
 
 function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
-  const syntax = parseSyntax(text, basename(path));
+  const shared = sharedSetupOf(path, inputs);
+  const syntax = joined(shared, parseSyntax(text, basename(path)));
   const roles = rolesOf(syntax.blocks, basename(path));
+  refuseSharedWrite(roles.writes.find((block) => shared.blocks.includes(block)));
   const folder = dirname(path);
   const environments = new Environments(folder, syntax.environment, inputs);
   const sources = { ...syntax, roles, environments, inputs, folder };
@@ -103,7 +108,9 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
   refuseIdleRetry(sent, reads.length > 0 ? writes : []);
   const origins = sent.flatMap((request) => originOf(request, request !== writes[0]));
   hideSecretsOf(sent, origins);
-  const ignored = noteOnIgnored(unsent);
+  const ignoredOf = (isShared: boolean): string | undefined =>
+    noteOnIgnored(unsent.filter((block) => shared.blocks.includes(block) === isShared));
+  const ignored = [ignoredOf(true) ?? [], ignoredOf(false) ?? []].flat().join("; ") || undefined;
   const notes = [
     ignored ?? [],
     notesOnSetup(setup, writes, sources),
@@ -120,6 +127,35 @@ function compileFile(text: string, path: string, inputs: Inputs): RequestFile {
     ignored,
     inputs: inputs.used,
   };
+}
+
+function sharedSetupOf(path: string, inputs: Inputs): Syntax {
+  const setupPath = join(dirname(path), SETUP_FILE);
+  const applies = basename(path).toLowerCase() !== SETUP_FILE && inputs.exists(setupPath);
+  const shared = parseSyntax(applies ? inputs.text(setupPath) : "", SETUP_FILE);
+  refuseSharedWrite(shared.blocks.find((block) => /^write(?:$|[-_])/.test(nameOf(block))));
+  return shared;
+}
+
+/** It would be tested in place of each file's own write. */
+function refuseSharedWrite(write: Block | undefined): void {
+  if (write === undefined) return;
+  const why = `every request file beside ${SETUP_FILE} starts with it, so it cannot have the write`;
+  throw mistake(write.start, why, `Move the write to another file, or rename ${SETUP_FILE}.`);
+}
+
+function joined(top: Syntax, own: Syntax): Syntax {
+  const environment = top.environment ?? own.environment;
+  if (own.environment !== undefined && own.environment.text !== environment?.text)
+    throw mistake(own.environment, `${environment?.at} already chooses an environment`);
+  const offset = top.blocks.length;
+  const variables = new Map(top.variables);
+  for (const [name, lines] of own.variables) {
+    const moved = lines.map((line) => ({ ...line, before: line.before + offset }));
+    variables.set(name, [...(variables.get(name) ?? []), ...moved]);
+  }
+  const blocks = own.blocks.map((block) => ({ ...block, index: block.index + offset }));
+  return { blocks: [...top.blocks, ...blocks], variables, environment };
 }
 
 /** @param retried the requests that can be retried */

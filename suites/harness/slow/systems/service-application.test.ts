@@ -31,7 +31,7 @@ if (skip === false) {
   const write = "### write\nPOST http://app:8080/\n";
   writeFileSync(join(cwd, "count.http"), `${write}### read\nCOUNT db\n`);
   writeFileSync(join(cwd, "typo.http"), `${write}### read\nCOUNT bd\n`);
-  writeFileSync(join(cwd, "setup.http"), `${write}### setup\nEXEC app\ntrue\n`);
+  writeFileSync(join(cwd, "exec.http"), `${write}### setup\nEXEC app\ntrue\n`);
   const load =
     "export default { name: 'own', generator: () => ({ next: () => ({ f: 'read', key: 'k' }) }) };";
   writeFileSync(join(cwd, "load.mjs"), load);
@@ -55,7 +55,7 @@ const CASES: readonly (readonly [line: string, refusal: RegExp | null])[] = [
   [`${RUN} --guest ./compose.yml#db --workload ./unpublished.http`, /no service publishes/],
   [`${RUN} --guest ./compose.yml#db --workload ./count.http`, null],
   [`${RUN} --guest ./compose.yml --workload ./typo.http`, /http:4: there is no service "bd"/],
-  ["init --guest ./compose.yml#db --workload ./setup.http", /http:4: a live cluster cannot run/],
+  ["init --guest ./compose.yml#db --workload ./exec.http", /http:4: a live cluster cannot run/],
   [`${RUN} --guest ./compose.yml#db --site b=app`, /starts no application/],
   [`${RUN} --guest ./compose.yml#db --option client=tcp://vm:5432`, /--workload \.\/requests/],
   [`${RUN} ${APP} --site b=db`, /db is protected/],
