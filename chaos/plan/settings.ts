@@ -92,7 +92,7 @@ export const SETTINGS = {
   },
   workload: {
     flag: "--workload <name|file|url>",
-    help: "override the workload (see `list`)",
+    help: "the load (see `list`), or a folder of .http files",
     schema: v.string(),
     group: "Load:",
   },

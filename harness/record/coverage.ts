@@ -17,6 +17,8 @@ export interface CoveredRead {
   readonly at: string;
   /** For a `COUNT`: how many tables the store has. */
   readonly tableCount?: number;
+  /** For a `COUNT`: its service and any path, such as `db`, and the names of all its tables. */
+  readonly store?: { readonly name: string; readonly tables: readonly string[] };
   /** For a `COUNT`: the tables that the write changes, and that are checked. */
   readonly tables: readonly CoveredTable[];
   /** The paths of its `@total` lines. */
@@ -45,6 +47,7 @@ export const coverageSchema: v.GenericSchema<Coverage> = v.object({
       name: text,
       at: text,
       tableCount: v.exactOptional(v.number()),
+      store: v.exactOptional(v.object({ name: text, tables: texts })),
       tables: v.array(
         v.object({ name: text, isById: v.boolean(), columns: texts, varying: texts }),
       ),

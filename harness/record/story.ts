@@ -35,6 +35,8 @@ export interface Story {
   readonly timing?: string;
   readonly reads: readonly StoryRead[];
   readonly remedy: string;
+  /** If the remedy opens with the evidence of this run: the advice alone. */
+  readonly cause?: string;
   /** The `@undone` lines that would make these replies count as absent, and the read of each. */
   readonly undone?: readonly { readonly lines: readonly string[]; readonly above: string }[];
   /** The `@allow` line that would settle the finding, and the lines above which it belongs. */
@@ -77,6 +79,7 @@ export const storySchema: v.GenericSchema<Story> = v.object({
     }),
   ),
   remedy: text,
+  cause: v.exactOptional(text),
   undone: v.exactOptional(v.array(v.object({ lines: v.array(text), above: text }))),
   allow: v.exactOptional(v.object({ line: text, above: v.array(text) })),
   ignore: v.exactOptional(v.array(v.object({ lines: v.array(text), above: text }))),

@@ -13,6 +13,8 @@ const settingSchema = v.object({
   value: v.exactOptional(v.number()),
   /** Of `value`. */
   unit: v.exactOptional(v.picklist(["ms", "mi", "km", "%", "B", "/s"])),
+  /** The value is the name of a file in the folder of `--workload`. */
+  isFile: v.exactOptional(v.literal(true)),
 });
 
 export const variationSchema = v.object({
@@ -26,7 +28,7 @@ export const variationSchema = v.object({
 
 /**
  * The `scenario` of a cell, and its `settings`, each with `name`, `text` and, if numeric, `value` and
- * `unit`. `adapted` says whether a built-in scenario's `times` or `expectations` were changed.
+ * `unit`. A file of a folder of requests has `isFile`. `adapted` says whether a built-in scenario's `times` or `expectations` were changed.
  */
 export type Variation = v.InferOutput<typeof variationSchema>;
 export type VariedSetting = v.InferOutput<typeof settingSchema>;
@@ -40,6 +42,25 @@ export function valuesText(settings: readonly VariedSetting[]): string {
 export function cellName({ scenario, settings }: Variation): string {
   const sorted = settings.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   return `${scenario} [${valuesText(sorted)}]`;
+}
+
+export function fileSettingOf(file: string): VariedSetting {
+  return { name: "workload", text: file, isFile: true };
+}
+
+/** The name of the run's file, if `--workload` was a folder. */
+export function requestFileOf(run: { readonly vary?: Variation }): string | undefined {
+  return run.vary?.settings.find(({ isFile }) => isFile)?.text;
+}
+
+/** The name that the run would have with its file alone as `--workload`. */
+export function nameWithoutFile(run: {
+  readonly scenario: string;
+  readonly vary?: Variation;
+}): string {
+  const settings = run.vary?.settings.filter(({ isFile }) => isFile !== true) ?? [];
+  const scenario = scenarioNameOf(run);
+  return settings.length === 0 ? scenario : cellName({ scenario, settings });
 }
 
 /** The name that `run` takes: for a cell, that of its scenario. */

@@ -39,9 +39,11 @@ export function isModulePath(name: string): boolean {
  * @throws HarnessError BAD_SCENARIO naming the file and each missing or wrong member
  */
 export async function importUserModule<Value>(path: string, kind: ModuleKind): Promise<Value> {
-  const size = statSync(path, { throwIfNoEntry: false })?.size;
-  if (size === undefined) throw brokenModule(path, kind, `there is no such ${kind.noun} file`);
-  if (size > MODULE_MIB_MAX * MIB)
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) throw brokenModule(path, kind, `there is no such ${kind.noun} file`);
+  if (stats.isDirectory())
+    throw brokenModule(path, kind, `is a folder, but one ${kind.noun} file is needed here`);
+  if (stats.size > MODULE_MIB_MAX * MIB)
     throw brokenModule(path, kind, `is larger than the limit of ${MODULE_MIB_MAX} MiB`);
   const { default: value } = await importFile(path).catch((cause: unknown) => {
     const place = path + lineOf(cause, path);

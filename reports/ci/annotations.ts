@@ -1,5 +1,5 @@
 /** GitHub's workflow commands, which mark the line of a request file that a failure is about. */
-import { basename, isAbsolute, relative, sep } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, sep } from "node:path";
 import type { Story } from "../../harness/record/story.ts";
 import { adviceLines, findingLines, type StoryLine } from "../model/stories.ts";
 import { plainText } from "../support/escape.ts";
@@ -41,7 +41,8 @@ export function renderAnnotations({ runs, command }: RunSummary, workspace: stri
   for (const { verdict } of command === "suite" ? [] : runs) {
     for (const story of verdict.stories ?? []) {
       const [, name = "", line = "1"] = /^(.*):(\d+)$/.exec(story.at) ?? [];
-      const path = relative(workspace, verdict.requestFile ?? name);
+      // The line may be in the setup.http beside the request file.
+      const path = relative(workspace, join(dirname(verdict.requestFile ?? ""), name));
       const file =
         path.startsWith("..") || isAbsolute(path) ? basename(path) : path.replaceAll(sep, "/");
       const fields = { file, line, title: `Faultline: ${story.check}` };

@@ -2,12 +2,14 @@
 
 import { coverageLines } from "../model/coverage.ts";
 import { quoteTexts } from "../model/quotes.ts";
+import { type Finding, storiesOnce } from "../model/request-folder.ts";
 import { storyTexts } from "../model/stories.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
 import { baselineNotes, comparisonTable } from "./comparison.ts";
 import {
   exercisedNotes,
+  findingsIn,
   headline,
   overviewNotes,
   overviewTables,
@@ -25,10 +27,11 @@ export function renderMarkdown(summary: RunSummary): string {
   const failures = casesOf(summary).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
   const comparison = comparisonTable(summary);
+  const findings = findingsIn(summary);
   const blocks = [
     `## faultline ${summary.command}: ${summary.verdict.toUpperCase()}`,
     headline(summary),
-    ...failures.slice(0, FAILURES_MAX).flatMap(failureBlocks),
+    ...failures.slice(0, FAILURES_MAX).flatMap((test) => failureBlocks(test, findings)),
     ...(hidden > 0 ? [`${hidden} more did not pass.`] : []),
     ...crashes
       .slice(0, FAILURES_MAX)
@@ -63,12 +66,16 @@ function tableBlock(table: readonly (readonly string[])[]): string {
   return [header, rule, ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
 }
 
-function failureBlocks({ group, name, status, why, replay, run }: TestCase): readonly string[] {
+function failureBlocks(
+  { group, name, status, why, replay, run }: TestCase,
+  findings: readonly Finding[],
+): readonly string[] {
   const quotes = run === undefined ? [] : quoteTexts(run.verdict);
   const reasons = why.filter((line) => !quotes.includes(line));
   const text = `${group}, ${name}: ${reasons.join("; ")}`.slice(0, REASON_LENGTH_MAX);
   const code = [...quotes, ...(replay === undefined ? [] : [replay])].map(codeLine);
-  const story = (run === undefined ? [] : storyTexts(run.verdict)).map(codeLine);
+  const { stories = [], remarks = [] } = run ? storiesOnce(run.verdict, findings) : {};
+  const story = [...storyTexts({ stories }), ...remarks].map(codeLine);
   const told = story.length === 0 ? [] : [story.join("\n")];
   return [`**${status.toUpperCase()}** ${markdownText(text)}`, ...told, ...code];
 }

@@ -7,7 +7,12 @@
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { scenarioNameOf, valuesText } from "../../harness/record/variation.ts";
+import {
+  nameWithoutFile,
+  requestFileOf,
+  scenarioNameOf,
+  valuesText,
+} from "../../harness/record/variation.ts";
 import {
   type Experiment,
   experimentNotes,
@@ -19,8 +24,9 @@ import {
 } from "../model/experiment.ts";
 import { failoverNotes } from "../model/failovers.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
-import { formatMs, formatRedundancy, whole } from "../model/format.ts";
+import { counted, formatMs, formatRedundancy, whole } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
+import { type Finding, folderFindingsOf } from "../model/request-folder.ts";
 import { labelOf } from "../model/series.ts";
 import { linesOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
 import { testedByAll } from "../model/tested.ts";
@@ -32,14 +38,21 @@ const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost",
 /** The leading columns hold text; the rest are figures, aligned right. */
 export const TEXT_COLUMNS = 2;
 
-export function headline({ counts, baseline, shard }: RunSummary): string {
+export function findingsIn({ runs }: RunSummary): readonly Finding[] {
+  return folderFindingsOf(runs.map(({ verdict }) => verdict));
+}
+
+export function headline(summary: RunSummary): string {
+  const { counts, baseline, shard } = summary;
   const { pass, fail: failed, broken, unknown, skipped } = counts;
   const slower = baseline?.regressions.length ?? 0;
   const others = Object.entries({ failed, broken, unknown, skipped, slower })
     .filter(([, count]) => count > 0)
     .map(([word, count]) => `, ${count} ${word}`);
   const part = shard === null ? "" : ` (shard ${shard.index}/${shard.count})`;
-  return `${pass} passed${others.join("")}${part}`;
+  const { length } = findingsIn(summary);
+  const found = length === 0 ? "" : `; ${counted(length, "finding")}`;
+  return `${pass} passed${others.join("")}${found}${part}`;
 }
 
 /** The table of a compose file's services against faults. Null unless all runs belong to it. */
@@ -73,12 +86,23 @@ export function overviewTables(summary: RunSummary): readonly (readonly (readonl
   return grids ?? [...experimentsIn(summary).map(experimentTable), ...scenarioTables(summary)];
 }
 
-/** The `overviewTable` of the runs outside the experiments, unless there is nothing to show. */
+/**
+ * The `overviewTable` of the runs outside the experiments, unless there is nothing to show. The
+ * files of a folder of requests get a table for each scenario.
+ */
 export function scenarioTables(summary: RunSummary): readonly (readonly (readonly string[])[])[] {
   const experiments = experimentsIn(summary);
-  const table = overviewTable({ ...summary, runs: outside(experiments, summary.runs) });
-  const isEmpty = experiments.length > 0 && table.length === 1;
-  return isEmpty || isReplacedByComparison(summary) ? [] : [table];
+  if (isReplacedByComparison(summary)) return [];
+  const runs = outside(experiments, summary.runs);
+  const isOfFolder = ({ verdict }: RunEntry): boolean => requestFileOf(verdict) !== undefined;
+  const folders = groupBy(runs.filter(isOfFolder), ({ verdict }) => nameWithoutFile(verdict));
+  const ofFolders = [...folders].map(([scenario, own]) => {
+    const [, ...rows] = overviewTable({ ...summary, runs: own, tests: [], skipped: [] });
+    return [HEADER.with(1, scenario), ...rows];
+  });
+  const table = overviewTable({ ...summary, runs: runs.filter((run) => !isOfFolder(run)) });
+  const isEmpty = experiments.length + folders.size > 0 && table.length === 1;
+  return isEmpty ? ofFolders : [...ofFolders, table];
 }
 
 function experimentTable(experiment: Experiment): readonly (readonly string[])[] {
@@ -100,9 +124,10 @@ export function overviewTable(summary: RunSummary): readonly (readonly string[])
     summary.baseline?.regressions.map(({ scenario, verdict }) => [scenario, verdict]),
   );
   const cases = casesOf({ ...summary, baseline: null, problems: [] });
-  const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
-    overviewRow(name, group, slower.get(name)),
-  );
+  const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) => {
+    const file = requestFileOf(group[0]?.run?.verdict ?? {});
+    return overviewRow(file ?? name, group, slower.get(name));
+  });
   if (summary.command === "run") return [HEADER, ...rows];
   if (summary.command === "suite" && summary.runs.length > 0) {
     const files = rows.map((row) => row.fill("", TEXT_COLUMNS + 1));

@@ -25,7 +25,7 @@ function namesOf(names: readonly string[]): Content {
   return names.map((name, index) => html`${index > 0 && ", "}<code>${name}</code>`);
 }
 
-function remark(label: string, names: readonly string[]): Content {
+export function remark(label: string, names: readonly string[]): Content {
   if (names.length === 0) return undefined;
   if (names.length <= OPEN_NAMES_MAX) return html`<p>${label}: ${namesOf(names)}</p>`;
   return folded(`${label}: ${counted(names.length, "name")}`, html`<p>${namesOf(names)}</p>`);

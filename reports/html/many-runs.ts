@@ -37,6 +37,7 @@ import {
   table,
   withLines,
 } from "./parts.ts";
+import { folderCoverageSection, folderFindingsSection } from "./request-folder.ts";
 import { runPage } from "./run.ts";
 import { callMap, findingsOf, type LinkToRun, tableSection } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
@@ -175,6 +176,8 @@ function scenarioSections(
           reason(run),
         ]),
       ),
+    folderFindingsSection(runs, link),
+    folderCoverageSection(runs),
     experiments.map((experiment) => experimentSection(experiment, experiments.length > 1, link)),
     others.length > 0 && downtimeBars(matrix),
     matrix.rows.length > 0 && matrixSection(matrix, batch, link),

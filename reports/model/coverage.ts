@@ -4,6 +4,7 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
 import { clipped, counted, whole } from "./format.ts";
 import { sum } from "./lists.ts";
+import { type FolderCoverage, folderCoverageOf, type StoreCoverage } from "./request-folder.ts";
 
 /** In characters. A row has 63 of them on each line of an 80-column screen. */
 const ROOM = { write: 115, covered: 170, columns: 55, remark: 40, name: 40, request: 63 } as const;
@@ -75,8 +76,33 @@ export function coverageFacts(coverage: Coverage | undefined): readonly Fact[] {
   return facts.filter(({ value }) => value !== "");
 }
 
+/** Such as `12 of 35 tables of db`. */
+export function storeText({ name, covered, untouched }: StoreCoverage): string {
+  const all = counted(covered.length + untouched.length, "table");
+  return `${whole(covered.length)} of ${all} of ${name}`;
+}
+
+/** Empty if the writes of every file were read back. */
+export function uncheckedText({ files, unchecked }: FolderCoverage): readonly string[] {
+  if (unchecked.length === 0) return [];
+  const share = `${whole(unchecked.length)} of ${counted(files.length, "request file")}`;
+  return [`No data was checked for ${share}: ${listed(unchecked, ROOM.covered)}`];
+}
+
+function folderLines(coverage: FolderCoverage): readonly string[] {
+  const named = (label: string, tables: readonly string[]): readonly string[] =>
+    tables.length === 0 ? [] : [`${label}: ${listed(tables.map(short), ROOM.covered)}`];
+  const ofStores = coverage.stores.flatMap((store) => [
+    ...named(`The writes cover ${storeText(store)}`, store.covered),
+    ...named(`Not covered in ${store.name}, except for lost rows`, store.untouched),
+  ]);
+  return [...ofStores, ...uncheckedText(coverage)];
+}
+
 /** Lines for a summary of several runs. Those of one request file mostly cover the same. */
 export function coverageLines(runs: readonly VerdictDocument[]): readonly string[] {
+  const ofFolder = folderCoverageOf(runs);
+  if (ofFolder !== null) return folderLines(ofFolder);
   const [first = [], ...others] = runs
     .filter(({ coverage }) => coverage !== undefined)
     .map(({ coverage }) => coverageFacts(coverage).map(({ label, value }) => `${label}: ${value}`));

@@ -158,7 +158,10 @@ export interface Spread {
   readonly count: number;
 }
 
-/** A scenario with a single cell is no experiment: its values are overrides. */
+/**
+ * A scenario with a single cell is no experiment: its values are overrides. Nor is one whose cells
+ * differ only in their request file, since those are not run to be compared.
+ */
 export function experimentsOf(runs: readonly NamedRun[]): readonly Experiment[] {
   const varied = runs
     .filter(({ verdict }) => verdict.vary !== undefined)
@@ -169,7 +172,9 @@ export function experimentsOf(runs: readonly NamedRun[]): readonly Experiment[] 
   const groups = groupBy(varied, ({ vary, bed }) =>
     JSON.stringify([vary?.scenario, bed, vary?.settings.map(({ name }) => name)]),
   );
-  return [...groups.values()].map(experimentOf).filter(({ cells }) => cells.length > 1);
+  return [...groups.values()]
+    .map(experimentOf)
+    .filter(({ cells }) => cells[0]?.settings.some(({ isFile }) => isFile !== true));
 }
 
 /** Run folders without their summary do not say in which order the values were given. */

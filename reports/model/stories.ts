@@ -93,7 +93,7 @@ export function adviceLines(story: Story): readonly StoryLine[] {
 }
 
 /** For formats without a layout of their own. The format must escape them. */
-export function storyTexts({ stories = [] }: VerdictDocument): readonly string[] {
+export function storyTexts({ stories = [] }: Pick<VerdictDocument, "stories">): readonly string[] {
   return stories
     .flatMap(storyLines)
     .map(({ kind, text }) => (kind === "quote" || kind === "line" ? `  ${text}` : text));

@@ -8,6 +8,7 @@ import { baselineNotes, comparisonTable } from "../ci/comparison.ts";
 import {
   exercisedNotes,
   experimentsIn,
+  findingsIn,
   headline,
   overviewTables,
   scenarioNotes,
@@ -21,6 +22,7 @@ import { figuresOf, isIdle } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
 import { sum } from "../model/lists.ts";
 import { type QuoteView, quoteViews } from "../model/quotes.ts";
+import { type Finding, storiesOnce } from "../model/request-folder.ts";
 import type { ServiceTable } from "../model/service-table.ts";
 import { plainLines, plainText } from "../support/escape.ts";
 import { painter, paragraphs, type Screen, widthsOf, wrap } from "../support/screen.ts";
@@ -38,12 +40,13 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   if (services !== null) return renderServices(summary, services, screen);
   const failures = casesOf({ ...summary, baseline: null, problems: [] }).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
+  const findings = findingsIn(summary);
   return paragraphs([
     ...experimentsIn(summary).flatMap((experiment) => experimentBlocks(experiment, screen)),
     ...scenarioTables(summary).map((table) => tableLines(table, screen)),
     ...comparisonBlocks(summary, screen),
     notesOf(summary, screen),
-    ...failures.slice(0, FAILURES_MAX).map((test) => failureLines(test, screen)),
+    ...failures.slice(0, FAILURES_MAX).map((test) => failureLines(test, screen, findings)),
     hidden > 0 ? [`${hidden} more did not pass.`] : [],
     ...batchCases(summary).map((test) => failureLines(test, screen)),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
@@ -180,14 +183,18 @@ function tableLines(table: readonly (readonly string[])[], screen: Screen): read
 function failureLines(
   { group, name, status, why, replay, run }: TestCase,
   screen: Screen,
+  findings: readonly Finding[] = [],
 ): string[] {
-  const details = why.flatMap((reason) => wrap(plainText(reason), screen.width - 2));
+  const { stories = [], remarks = [] } = run ? storiesOnce(run.verdict, findings) : {};
+  const details = [...remarks, ...why].flatMap((reason) =>
+    wrap(plainText(reason), screen.width - 2),
+  );
   if (replay !== undefined) details.push(plainText(replay));
   // tap names a failed assertion by its message, which the details repeat.
   const title = `${group}, ${name.replace(` > ${why[0]}`, "")}`;
   return [
     `${paintStatus(status.toUpperCase(), screen)}  ${plainText(title)}`,
-    ...(run?.verdict.stories ?? []).flatMap((story) => storyBlock(story, screen)),
+    ...stories.flatMap((story) => storyBlock(story, screen)),
     ...details.map((line) => `  ${line}`),
   ];
 }

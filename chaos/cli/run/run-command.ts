@@ -75,7 +75,8 @@ async function runAndPublish(
   const options = { ...typed, ...seedsOf(typed), queue: queueOf(typed, shell) };
   const { json, out, command = "run" } = options;
   const request = await readRequest(patterns, options, shell);
-  printWorkloadNotes(request.options.workload, shell);
+  const workloads = request.scenarios.map(({ asked }) => asked.workload);
+  printWorkloadNotes(workloads, shell);
   const progress = progressTo(shell, { isQuiet: json });
   const about = { command, commit: request.commit };
   const results = await reportingFullDisk(about, options, shell, () =>

@@ -4,9 +4,13 @@ import { traitsOf } from "../../../harness/workload/traits.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import type { Shell } from "./shell.ts";
 
-/** @param workload the name that `loadWorkload` returned */
-export function printWorkloadNotes(workload: string | undefined, shell: Shell): void {
-  printNotes(traitsOf(workload).requests?.notes() ?? [], shell);
+/** @param workloads one name that `loadWorkload` returned, or several */
+export function printWorkloadNotes(
+  workloads: string | undefined | readonly (string | undefined)[],
+  shell: Shell,
+): void {
+  const notes = [workloads].flat().flatMap((it) => traitsOf(it).requests?.notes() ?? []);
+  printNotes([...new Set(notes)], shell);
 }
 
 /**

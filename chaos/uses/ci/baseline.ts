@@ -6,6 +6,7 @@
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
 import { ASSERTIONS_CHECK } from "../../../harness/record/suite-replay.ts";
+import { requestFileOf } from "../../../harness/record/variation.ts";
 import { isTrouble } from "../../../reports/ci/cases.ts";
 import { processorsIn } from "../../../reports/ci/processors.ts";
 import type {
@@ -133,9 +134,11 @@ function changeOf(
 /**
  * The rate of requests of the baseline's passing runs, the lowest if they differ. Cells (one fault
  * on one Compose service) on simulated disks do not count, because they choose their own.
+ * @param file of a folder of requests, in which each file has its own rate
  */
-export function rateOfBaseline(baseline: Baseline | null): number | undefined {
+export function rateOfBaseline(baseline: Baseline | null, file?: string): number | undefined {
   const rates = (baseline?.runs ?? [])
+    .filter(({ verdict }) => file === undefined || requestFileOf(verdict) === file)
     .filter((run) => hasPassed(run) && !usesDisks(cellOf(run.verdict)?.fault))
     .flatMap(({ verdict }) => verdict.rate ?? []);
   return rates.length === 0 ? undefined : Math.min(...rates);

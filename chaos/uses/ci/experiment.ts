@@ -50,11 +50,16 @@ export function hasSeveralCells(asked: Asked, { cwd }: Place): boolean {
 
 /**
  * Validates every cell, and returns them in the order given. A scenario that varies nothing is
- * returned alone.
+ * returned alone. A folder of requests repeats them for each file.
  *
  * @throws UsageError, HarnessError BAD_SCENARIO
  */
 export function prepareCells(asked: RunsAsked, place: Place): readonly ScenarioRuns[] {
+  const { requestFiles = [{}] } = asked;
+  return requestFiles.flatMap((file) => prepareGrid({ ...asked, ...file }, place));
+}
+
+function prepareGrid(asked: RunsAsked, place: Place): readonly ScenarioRuns[] {
   const written = writtenOf(asked, place.cwd);
   const cells = cellsAsked(written, asked);
   if (written === null || cells.length === 0) return [prepareUnvaried(asked, written, place)];
@@ -75,7 +80,10 @@ function prepareUnvaried(asked: RunsAsked, written: Written | null, place: Place
 
 /** For each experiment, such as `a/b: 6 cells (lease 1s, 2s × level 1, 2, 3)`. */
 export function describeCells(scenarios: readonly ScenarioRuns[]): readonly string[] {
-  const experiments = groupBy(scenarios, ({ scenario = "" }) => scenario);
+  const ofOneFile = scenarios.filter(
+    ({ asked }) => asked.workload === scenarios[0]?.asked.workload,
+  );
+  const experiments = groupBy(ofOneFile, ({ scenario = "" }) => scenario);
   return [...experiments].flatMap(([scenario, cells]) => {
     if (scenario === "" || cells.length === 1) return [];
     const settings = cells.flatMap(({ asked }) => asked.cell?.map(({ shown }) => shown) ?? []);

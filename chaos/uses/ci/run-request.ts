@@ -3,10 +3,10 @@
  * `readRequest` returns what run-scenarios.ts then runs.
  */
 
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { roundTripsOf, surveySites } from "../../../harness/bed/ssh/survey.ts";
 import { isComposeGuest } from "../../../harness/guests/compose/read/name.ts";
-import { guestOf, loadGuest } from "../../../harness/guests/registry.ts";
+import { loadGuest } from "../../../harness/guests/registry.ts";
 import {
   isSimulated,
   usesChildProcesses,
@@ -14,37 +14,25 @@ import {
   usesServices,
 } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
-import { scenarioNameOf } from "../../../harness/record/variation.ts";
 import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { nearestFolder } from "../../../harness/support/nearest-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import {
-  expandSystemFlags,
-  loadSystem,
-  requireLoaded,
-  systemOf,
-} from "../../../harness/systems/registry.ts";
+import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { SkippedScenario } from "../../../reports/ci/summary.ts";
-import { applyGates } from "../../plan/apply-settings.ts";
 import { cellsOf, columnsIn } from "../../plan/cells.ts";
 import { readDataFile } from "../../plan/data-file.ts";
-import { requireFittingWorkload } from "../../plan/load.ts";
-import { type Plan, parsePlan } from "../../plan/plan.ts";
-import { bedWith, requireRunnableOnSites } from "../../plan/real-sites.ts";
+import { parsePlan } from "../../plan/plan.ts";
+import { bedWith } from "../../plan/real-sites.ts";
 import { givenIn, isBesidePlan, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Baseline, rateOfBaseline } from "./baseline.ts";
 import { hasSeveralCells, prepareCells } from "./experiment.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
+import { loadRequestFolder, NAME_ONE_FILE } from "./request-folder.ts";
 import { canBePinned } from "./run-batch.ts";
-import {
-  NotRunnable,
-  type RunsAsked,
-  refuseWithoutDevices,
-  type ScenarioRuns,
-} from "./scenario-runs.ts";
+import { NotRunnable, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
 import { skipOfError } from "./skipped-cells.ts";
 import { readBaseline } from "./summary-file.ts";
@@ -104,10 +92,12 @@ export async function readRequest(
   const flags = expandSystemFlags(typed);
   const system =
     flags.system === undefined ? undefined : await loadSystem(flags.system, place.cwd, place.env);
+  const files = await loadRequestFolder(flags.workload, place.cwd);
+  if (files !== undefined) refuseBesideFolder(flags);
   const options = {
     ...flags,
     system,
-    workload: await loadWorkload(flags.workload, place.cwd),
+    workload: await loadWorkload(files?.[0] ?? flags.workload, place.cwd),
     guest: await loadGuest(flags.guest, place.cwd),
   };
   const cells = [...cellsOf(system).keys()];
@@ -126,7 +116,8 @@ export async function readRequest(
   }
   if (options.plan !== undefined && options.vary !== undefined)
     throw new UsageError("--plan holds the values of one run already", "Leave --vary out.");
-  const isExperiment = names.length === 1 && hasSeveralCells({ ...options, name }, place);
+  const isExperiment =
+    names.length === 1 && (files !== undefined || hasSeveralCells({ ...options, name }, place));
   if (isExperiment) refuseInExperiment(options);
   const isOne = names.length === 1 && !isExperiment;
   const isSingle = isCampaign(options)
@@ -141,11 +132,22 @@ export async function readRequest(
   const words = isTable ? { typed: typedWords(typed, flags) } : {};
   const file = options.baseline;
   const baseline = file === undefined ? null : readBaseline(file, place.cwd);
-  const baselineRate = rateOfBaseline(baseline);
-  const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
+  const loads = loadsOf(files, baseline);
+  const settings = { ...options, ...words, ...loads, bed, commit, isLean: isCampaign(options) };
   const asked = { ...settings, ...applicationOptionsOfPlan(options, place) };
   const selection = await select(names, asked, { isSingle, isTable, isExperiment }, place);
   return { ...selection, isSingle, isTable, named: patterns, commit, baseline, options };
+}
+
+function loadsOf(
+  files: readonly string[] | undefined,
+  baseline: Baseline | null,
+): Pick<RunsAsked, "baselineRate" | "requestFiles"> {
+  const requestFiles = files?.map((workload) => ({
+    workload,
+    baselineRate: rateOfBaseline(baseline, basename(workload)),
+  }));
+  return { baselineRate: rateOfBaseline(baseline), requestFiles };
 }
 
 /** A scenario may need the site or the services that its plan gives an application. */
@@ -248,6 +250,14 @@ function typedWords(typed: RunFlags & SystemFlags, { system }: RunFlags): readon
   return [...givenIn({ ...typed, system }).flatMap(wordsOf), ...sites];
 }
 
+function refuseBesideFolder(flags: RunFlags): void {
+  if (!isCampaign(flags) && flags.keepCluster !== true && flags.plan === undefined) return;
+  throw new UsageError(
+    "sim, --time-limit, --resume, --keep-cluster and --plan take no folder of requests",
+    NAME_ONE_FILE,
+  );
+}
+
 function refuseInExperiment(options: RunFlags): void {
   if (!isCampaign(options) && options.keepCluster !== true) return;
   throw new UsageError(
@@ -340,50 +350,4 @@ function refuseStacks(options: RunFlags): void {
     `two copies of these services cannot run at once: ${conflict}`,
     "Leave --jobs out.",
   );
-}
-
-/** Reads the file of `--plan` and checks it against the other flags. */
-export function readPlan(given: string, runs: ScenarioRuns, options: RunFlags, place: Place): Plan {
-  const name = runs.scenario ?? runs.name;
-  const path = resolve(place.cwd, given);
-  const plan = parsePlan(readDataFile(path), given);
-  const { seed, ssh } = options;
-  const bed = bedWith(ssh, options.bed);
-  if (scenarioNameOf(plan) !== name) {
-    throw new UsageError(
-      `${given} is a plan of ${plan.scenario}, not of ${name}`,
-      `Run it as: faultline run ${scenarioNameOf(plan)} --plan ${given}`,
-    );
-  }
-  if ((seed ?? plan.seed) !== plan.seed || (bed ?? plan.bed) !== plan.bed) {
-    throw new UsageError(
-      `${given} has seed ${plan.seed} and bed ${plan.bed}`,
-      "Leave --seed and --bed out, or leave --plan out.",
-    );
-  }
-  requireLoaded(plan.topology);
-  if (options.guest !== undefined && guestOf(options) !== guestOf(plan.topology)) {
-    throw new UsageError(
-      `${given} is a plan for the guest ${guestOf(plan.topology).name}`,
-      "Leave --guest out, or leave --plan out.",
-    );
-  }
-  const isOtherSystem =
-    options.system !== undefined && systemOf(options) !== systemOf(plan.topology);
-  if (isOtherSystem || options.option !== undefined) {
-    throw new UsageError(
-      `${given} holds its system and options already`,
-      "Leave --system and --option out, or leave --plan out.",
-    );
-  }
-  if ((options.workload ?? plan.workload.name) !== plan.workload.name) {
-    throw new UsageError(
-      `${given} is a plan for the workload ${plan.workload.name}`,
-      "Name that workload, or leave --plan out.",
-    );
-  }
-  requireFittingWorkload(plan);
-  if (ssh !== undefined) requireRunnableOnSites(plan, ssh);
-  if (options.queue === undefined) refuseWithoutDevices(plan, place);
-  return applyGates(plan, options);
 }

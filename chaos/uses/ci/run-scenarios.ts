@@ -15,6 +15,7 @@ import { compareWithBaseline } from "./baseline.ts";
 import { openCampaign } from "./campaign-request.ts";
 import { containerJobsFor } from "./container-jobs.ts";
 import { describeCells } from "./experiment.ts";
+import { readPlan } from "./given-plan.ts";
 import { planBatch, type Task } from "./plan-batch.ts";
 import { prepareReports, type ReportFile } from "./reporters.ts";
 import {
@@ -26,7 +27,7 @@ import {
   runBatch,
 } from "./run-batch.ts";
 import { type CampaignContext, runCampaign } from "./run-campaign.ts";
-import { isCampaign, type RunRequest, readPlan } from "./run-request.ts";
+import { isCampaign, type RunRequest } from "./run-request.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
 import { type Skip, skipOfError } from "./skipped-cells.ts";
 import { runTable } from "./table/run-table.ts";

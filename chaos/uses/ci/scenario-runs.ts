@@ -53,6 +53,7 @@ import type { OnProgress } from "../../run/session.ts";
 import { repeatAfterLateJobs } from "./late-jobs.ts";
 import { pastedCommand } from "./pasted-command.ts";
 import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
+import { namedAfterFile } from "./request-folder.ts";
 import type { Place } from "./types.ts";
 
 /**
@@ -78,6 +79,8 @@ export interface RunsAsked extends RunSettings, PlanRunsAsked {
   readonly vary?: readonly string[] | undefined;
   /** The values of one cell of the scenario's experiment. */
   readonly cell?: Cell;
+  /** If `--workload` is a folder: the settings of each file. experiment.ts applies them. */
+  readonly requestFiles?: readonly Pick<RunsAsked, "workload" | "baselineRate">[] | undefined;
 }
 
 export interface ScenarioRuns {
@@ -118,7 +121,8 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const load = (own: RunsAsked, edit?: Edit): Plans => plansOf(own, cwd, edit);
   const written = asked.cell === undefined ? load(asked) : plansOfCell(asked, asked.cell, load);
   refuseUnfitWorkload(written);
-  const plans = repeated(fittedToSites(written, asked), asked);
+  const named = asked.requestFiles ? namedAfterFile(written, asked.workload ?? "") : written;
+  const plans = repeated(fittedToSites(named, asked), asked);
   if (asked.queue === undefined && !isSimulated(plans.bed))
     refuseWithoutDevices(plans.planFor(1), place);
   const isBuiltIn = scenarioNames().includes(asked.name);
