@@ -157,7 +157,10 @@ export function describeRun({ verdict: document }: Pick<RunEntry, "verdict">): s
   if (isIdle(document)) return plainText(`${scenario} seed ${seed}: not exercised`);
   const { downtimeMs: downtime, reasons } = figuresOf(document);
   const [detail = downtime === null ? null : `down ${formatMs(downtime)}`] = reasons;
-  return plainText(`${scenario} seed ${seed}: ${verdict}${detail === null ? "" : `, ${detail}`}`);
+  const [brief] = detail?.split("\n") ?? [];
+  return plainText(
+    `${scenario} seed ${seed}: ${verdict}${brief === undefined ? "" : `, ${brief}`}`,
+  );
 }
 
 /** The figures of a name that is too long for the screen go on the next line. */
@@ -186,8 +189,13 @@ function failureLines(
   findings: readonly Finding[] = [],
 ): string[] {
   const { stories = [], remarks = [] } = run ? storiesOnce(run.verdict, findings) : {};
-  const details = [...remarks, ...why].flatMap((reason) =>
-    wrap(plainText(reason), screen.width - 2),
+  const broken = run?.verdict.broken;
+  // A failed proof quotes its request and the reply, each on a line of its own.
+  const reasons = broken
+    ? [...why, broken.hint].filter(Boolean).map(plainLines)
+    : why.map(plainText);
+  const details = [...remarks.map(plainText), ...reasons].flatMap((text) =>
+    wrap(text, screen.width - 2),
   );
   if (replay !== undefined) details.push(plainText(replay));
   // tap names a failed assertion by its message, which the details repeat.

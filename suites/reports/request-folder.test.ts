@@ -50,7 +50,7 @@ function summaryOf(...runs: readonly RunEntry[]): RunSummary {
 }
 
 const verdictsOf = (...runs: readonly RunEntry[]) => runs.map(({ verdict }) => verdict);
-const BROKEN = { code: "BAD_REQUESTS", message: "the write failed before any fault", hint: "" };
+const BROKEN = { code: "BAD_REQUESTS", message: "the write failed\n< 404", hint: "Correct it." };
 
 await t.test("each file has a line, and one without a proof keeps the folder from passing", (t) => {
   const passing = [writing("order.http", ["lines", "orders"]), writing("user.http", ["users"])];
@@ -60,6 +60,7 @@ await t.test("each file has a line, and one without a proof keeps the folder fro
   const text = renderSummary(summary, SCREEN);
   t.match(text, /^result +level2\/kill-active +passed .* lost .*\npass +order\.http +1\/1 +900 ms/);
   t.match(text, /\nbroken +tag\.http +0\/1/);
+  t.match(text, "the write failed\n  < 404\n  Correct it.\n");
   t.match(renderMarkdown(summary), /\| pass \| user\\?\.http \|/);
   t.equal(renderJunit(summary).match(/<testcase .*workload=\w+\.http/g)?.length, 3);
   for (const shown of [text, renderMarkdown(summary), renderReport(summary.runs)]) {
