@@ -89,7 +89,7 @@ export function namedAfterFile<Own extends Plans>(plans: Own, path: string): Own
     ...plans,
     name,
     scenario: variation.scenario,
-    title: `${basename(path)}: ${plans.title}`,
+    title: `${plans.title} (${basename(path)})`,
     planFor(seed: number): Plan {
       const plan = plans.planFor(seed);
       return { ...plan, scenario: name, vary: variationOf(plan) };
