@@ -5,6 +5,8 @@ import { adviceLines, findingLines, type StoryLine } from "../model/stories.ts";
 import { plainText } from "../support/escape.ts";
 import type { RunSummary } from "./summary.ts";
 
+/** The only other file whose lines a story can name. It lies beside the request file. */
+const SETUP_FILE = "setup.http";
 /** GitHub shows this many errors of one step. */
 const ANNOTATIONS_MAX = 10;
 /** GitHub's runner cuts a message after this many characters. */
@@ -41,8 +43,9 @@ export function renderAnnotations({ runs, command }: RunSummary, workspace: stri
   for (const { verdict } of command === "suite" ? [] : runs) {
     for (const story of verdict.stories ?? []) {
       const [, name = "", line = "1"] = /^(.*):(\d+)$/.exec(story.at) ?? [];
-      // The line may be in the setup.http beside the request file.
-      const path = relative(workspace, join(dirname(verdict.requestFile ?? ""), name));
+      const { requestFile = name } = verdict;
+      const marked = name === SETUP_FILE ? join(dirname(requestFile), name) : requestFile;
+      const path = relative(workspace, marked);
       const file =
         path.startsWith("..") || isAbsolute(path) ? basename(path) : path.replaceAll(sep, "/");
       const fields = { file, line, title: `Faultline: ${story.check}` };
