@@ -69,6 +69,8 @@ export interface RecordedTotals {
   readonly stores: readonly {
     readonly read: string;
     readonly tableCount: number;
+    /** Its service and any path, and the names of all its tables. */
+    readonly whole?: { readonly name: string; readonly tables: readonly string[] };
     readonly tables: readonly {
       readonly name: string;
       readonly rows: number;
@@ -111,6 +113,7 @@ export const recordedTotalsSchema: v.GenericSchema<RecordedTotals> = v.pipe(
       v.object({
         read: text,
         tableCount: count,
+        whole: v.exactOptional(v.object({ name: text, tables: v.array(text) })),
         tables: v.array(v.object({ name: text, rows: count, columns: v.array(text) })),
       }),
     ),

@@ -62,6 +62,7 @@ export function storiesOf(
         timing: timingOf(example) + aimSentenceOf(example, events) + spreadOf(own),
         reads: shownOf(write.readings).map((reading) => readOf(reading, asked)),
         remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
+        ...(ofFiles && { cause: ofFiles.advice }),
         ...linesFor([example, ...others], ofFiles),
         otherCount: others.length,
         others: others.slice(0, OTHERS_MAX).map((it) => ({

@@ -75,6 +75,7 @@ export function coverageOfRead(
     name: read.name,
     at: read.at,
     ...(store && { tableCount: store.tableCount }),
+    ...(store?.whole && { store: store.whole }),
     tables: covered,
     totals: read.totals === "rows" ? [] : (read.totals ?? []),
     varying: [...varying.filter(isOfRows), ...namesOf(rest.filter(isUneven))],

@@ -46,9 +46,10 @@ export function completed({ recorded, last }: Tallies, start: Snapshot): Recorde
       rows: numbers.get(keyOf({ read: read.name, name, measure: "rows" })) ?? 0,
       columns: all.get(name) ?? [],
     }));
-    return read.totals === "rows"
-      ? { read: read.name, tableCount: all.size, tables: described }
-      : [];
+    if (read.command?.kind !== "count") return [];
+    const name = `${read.command.service} ${read.command.path ?? ""}`.trim();
+    const whole = { name, tables: [...all.keys()] };
+    return { read: read.name, tableCount: all.size, tables: described, whole };
   });
   const errors = last.counts.flatMap(({ read, exchange, error }) => {
     const hasReply = read.totals !== "rows" && exchange.reply !== null && !exchange.isLoggedOut;
