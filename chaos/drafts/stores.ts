@@ -1,0 +1,124 @@
+/** Finds what a draft should `COUNT`: database servers, SQLite files, and folders that a write adds to. */
+import { posix } from "node:path";
+import { kindOf } from "../../harness/docker/file/kinds.ts";
+import type { StackNode } from "../../harness/docker/file/stack.ts";
+import type { Services } from "../../harness/rig/services.ts";
+import { countedOf, startersOf } from "../../harness/servers/external/entrances/starters.ts";
+import { unique } from "./plan.ts";
+import { wordsOf } from "./words.ts";
+
+export interface Place {
+  readonly service: string;
+  /** Absent for a database server. */
+  readonly path?: string;
+}
+
+interface Path extends Place {
+  readonly path: string;
+}
+
+/** A file in a volume. `path` is that of the volume in the service. */
+interface Stored extends Path {
+  readonly file: string;
+}
+
+export interface Stores {
+  readonly servers: readonly Place[];
+  /** The writable mounts of the other services. One that several share is listed once. */
+  readonly volumes: readonly Path[];
+}
+
+const LOOK_MS = 30_000;
+const SQLITE_NAME = /\.(db|db3|sqlite3?)$/i;
+const SQLITE_START = "SQLite format 3\0";
+const PASSING =
+  /(^|[/._-])(logs?|te?mp|cache|pycache|sessions?|queues?|wal|shm|journal|lock)($|[/._-])/i;
+/** A path that is syntax in a request file is left out. */
+const PLAIN_PATH = /^[\w./@+-]+$/;
+
+export function storesOf(nodes: readonly StackNode[]): Stores {
+  const mounts = startersOf(nodes)
+    .filter((node) => kindOf(node) !== "store")
+    .flatMap(({ service, config }) =>
+      config.volumes
+        .filter((mount) => mount.type !== "tmpfs" && mount["read_only"] !== true)
+        .map(
+          ({ source, target = "" }) =>
+            [source || service + target, { service, path: target }] as const,
+        ),
+    );
+  return {
+    servers: countedOf(nodes).map((service) => ({ service })),
+    volumes: [...new Map(mounts.toReversed()).values()].toReversed(),
+  };
+}
+
+export async function filesIn({ volumes }: Stores, services: Services): Promise<readonly Stored[]> {
+  const lists = volumes.map(async (volume) => {
+    const found = await services.inspect({ ...volume, timeoutMs: LOOK_MS });
+    if ("error" in found || found.kind === "absent") return [];
+    if (found.kind === "file") return [{ ...volume, file: "" }];
+    const files = found.bytes.toString().matchAll(/(.*?)\0.*?\0.*?\0/gs);
+    return [...files].map(([, file = ""]) => ({ ...volume, file }));
+  });
+  return (await Promise.all(lists)).flat();
+}
+
+/**
+ * @param before the files before one write
+ * @param after those after it
+ */
+export async function placesOf(
+  { servers, volumes }: Stores,
+  services: Services,
+  before: readonly Stored[],
+  after: readonly Stored[],
+): Promise<readonly Place[]> {
+  const keyOf = ({ service, path, file }: Stored): string => `${service} ${path}/${file}`;
+  const old = new Set(before.map(keyOf));
+  const databases: Path[] = [];
+  for (const stored of after) {
+    const place = { service: stored.service, path: posix.join(stored.path, stored.file) };
+    const isLikely = SQLITE_NAME.test(place.path) && !PASSING.test(stored.file);
+    if (isLikely && old.has(keyOf(stored)) && (await isSqlite(place, services)))
+      databases.push(place);
+  }
+  const folders = after
+    .filter((stored) => !old.has(keyOf(stored)) && !PASSING.test(stored.file))
+    .map(folderOf)
+    .filter((folder) => !databases.some((database) => isBelow(database, folder)));
+  const distinct = [...new Map(folders.map((it) => [`${it.service} ${it.path}`, it])).values()];
+  const outermost = distinct.filter((folder) => !distinct.some((other) => isBelow(folder, other)));
+  const paths = [...databases, ...outermost];
+  // A deletion leaves no new file.
+  const likely = servers.length + paths.length > 0 ? paths : volumes;
+  return [...servers, ...likely.filter(({ path }) => PLAIN_PATH.test(path))];
+}
+
+async function isSqlite(place: Path, services: Services): Promise<boolean> {
+  const found = await services.inspect({ ...place, timeoutMs: LOOK_MS });
+  return (
+    "bytes" in found && found.bytes.toString("latin1", 0, SQLITE_START.length) === SQLITE_START
+  );
+}
+
+function isBelow(inner: Path, outer: Path): boolean {
+  return inner.service === outer.service && inner.path.startsWith(`${outer.path}/`);
+}
+
+/** The file's folder, up to the first part that is named after a key, a hash or a date. */
+function folderOf({ service, path, file }: Stored): Path {
+  const names = file.split("/").slice(0, -1);
+  const end = names.findIndex((name) => !/^[A-Za-z_.-]{3,}$/.test(name));
+  return { service, path: posix.join(path, ...names.slice(0, end < 0 ? undefined : end)) };
+}
+
+export function renderCounts(places: readonly Place[]): string {
+  const names = new Set<string>();
+  const counts = places.map(({ service, path }) => {
+    const name = wordsOf(path === undefined ? service : posix.parse(path).name).join("_");
+    const target = path === undefined ? service : `${service} ${path}`;
+    return `\n### ${unique(`read_${name || "files"}`, names)}\nCOUNT ${target}\n`;
+  });
+  return counts.join("");
+}
