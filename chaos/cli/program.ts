@@ -56,9 +56,13 @@ export async function runProgram(
   const heartbeat = heartbeatOf(shell);
   const program = buildProgram(version, heartbeat.shell, end);
   let given: PlaceOptions = {};
-  program.hook("preAction", (_program, command) => {
+  program.hook("preAction", async (_program, command) => {
     given = command.opts();
-    const { json, keepCluster }: Readonly<Record<string, unknown>> = command.opts();
+    const { json, keepCluster, workload }: Readonly<Record<string, unknown>> = command.opts();
+    if (typeof workload === "string") {
+      const { refuseForeignWorkload } = await import("./shared/foreign-workloads.ts");
+      refuseForeignWorkload(workload, command.name(), shell.cwd);
+    }
     if (WAITING_COMMANDS.includes(command.name()) && !json && !keepCluster) heartbeat.start();
   });
   try {

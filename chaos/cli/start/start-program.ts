@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { addOption, SITE } from "../shared/setting-options.ts";
-import type { End, Shell } from "../shared/shell.ts";
+import { type End, type Shell, STATUS } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
 export function addStartCommands(program: Command, shell: Shell, end: End): void {
@@ -16,7 +16,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
       const { listCommand } = await import("./list-command.ts");
       end(await listCommand(options, shell));
     });
-  addInit(program, shell);
+  addInit(program, shell, end);
   program
     .command("schema")
     .description("Print the JSON Schema of scenario files.")
@@ -40,7 +40,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
     });
 }
 
-function addInit(program: Command, shell: Shell): void {
+function addInit(program: Command, shell: Shell, end: End): void {
   program
     .command("init")
     .description("Write a starter scenario, suite and workflow.")
@@ -56,14 +56,20 @@ function addInit(program: Command, shell: Shell): void {
       addOption,
     )
     .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")
-    .option("--workload <file>", "with --guest: requests that the live cluster keeps sending")
+    .option(
+      "--workload <file>",
+      "with --guest: a .har file to draft request files from, or requests that the live cluster keeps sending",
+    )
     .option(SITE[0], "with --guest: move the application to site b: b=all; repeatable", SITE[2])
     .option("--verbose", "print every note, and a tour of the live cluster")
     .action(async (folder, flags) => {
       const { system, guest, option, workload, site, level } = flags;
       if ((guest ?? option ?? workload ?? site ?? level) !== undefined) {
         const { protectCommand } = await import("./init/protect.ts");
-        await protectCommand(folder, flags, shell);
+        await protectCommand(folder, flags, shell).catch((error: unknown) => {
+          if (!shell.signal.aborted) throw error;
+          end(STATUS.interrupted);
+        });
         return;
       }
       const project = resolve(shell.cwd, folder);

@@ -299,3 +299,22 @@ await t.test("each run gets the runner's signal, and ends before its job", async
     t.match(steps.at(-1), { uses: /upload-artifact/, if: "always()" });
   }
 });
+
+await t.test("a drafted folder is run whole, with its private file from a secret", async (t) => {
+  const name = "requests/http-client.private.env.json";
+  const cwd = t.testdir({ ".git": {}, requests: { "http-client.private.env.json": "{}" } });
+  const choices = { workload: "./session.har", drafted: join(cwd, "requests") };
+  const { files, steps } = await init(cwd, STACK, "compose.yml", choices);
+  t.same(files, [{ path: WORKFLOW, state: "created" }]);
+  t.match(steps.join(), /Do not commit \.\/session\.har.*FAULTLINE_PRIVATE_ENV/);
+  t.match(runStepIn(cwd)?.run, "--workload ./requests --out");
+  t.match(readFileSync(join(cwd, WORKFLOW), "utf8"), /PRIVATE: .*secrets.FAULTLINE_PRIVATE_ENV/);
+  const scripts = scriptsOf(cwd, "faultline-failover.yml", "failover");
+  const { run = "" } = scripts.find((step) => step.run.includes(name)) ?? {};
+  const runWith = (PRIVATE: string) =>
+    execFileSync("bash", ["-ec", run], { cwd, env: { ...process.env, PRIVATE } });
+  const secret = String.raw`{"local": {"password": "%s \" $(id) 'x'"}}`;
+  runWith(secret);
+  t.throws(() => runWith(""), "a missing secret fails the job");
+  t.equal(readFileSync(join(cwd, name), "utf8"), `${secret}\n`);
+});

@@ -1,4 +1,5 @@
 /** The request file and the workflow that `faultline init --guest` adds beside a compose file. */
+import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { isApplication } from "../../../../harness/docker/file/kinds.ts";
 import { refusedServicesOf } from "../../../../harness/docker/file/refusals.ts";
@@ -12,6 +13,7 @@ import { quoted } from "../../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { PRIVATE_FILE } from "../../../drafts/folder.ts";
 import type { Shell } from "../../shared/shell.ts";
 import { type Needed, notesOnCheckout } from "./checkout.ts";
 import { projectAt } from "./project.ts";
@@ -24,12 +26,21 @@ import {
   stepsFor,
 } from "./requests.ts";
 import { createAll, type Starter } from "./starter.ts";
-import { envFieldsOf, FAILOVER_SCENARIOS, guestWorkflow } from "./workflows.ts";
+import {
+  envFieldsOf,
+  FAILOVER_SCENARIOS,
+  guestWorkflow,
+  PRIVATE_FIELD,
+  PRIVATE_SECRET,
+  type RequestFolder,
+} from "./workflows.ts";
 
 export interface GuestChoices {
   readonly service: ComposeGuest;
-  /** `--workload` as it was typed: a request file or a URL. */
+  /** `--workload` as it was typed: a request file, a recording or a URL. */
   readonly workload?: string | undefined;
+  /** The folder that was drafted from that recording, as an absolute path. */
+  readonly drafted?: string | undefined;
   /** The other words that `run` needs, such as `--site b=app`. */
   readonly flags?: readonly string[];
   readonly level?: Level;
@@ -50,6 +61,10 @@ interface GuestStarter extends Required<Starter> {
   readonly details: readonly string[];
 }
 
+interface WorkflowChoices extends Pick<GuestChoices, "level" | "envFiles"> {
+  readonly inFolder: RequestFolder | undefined;
+}
+
 type Part = Required<Pick<Starter, "files" | "notes">> & Pick<Starter, "steps">;
 
 /**
@@ -59,9 +74,10 @@ type Part = Required<Pick<Starter, "files" | "notes">> & Pick<Starter, "steps">;
  * @returns paths and commands for the working directory
  */
 export async function writeGuestStarter(
-  { service, workload: given, flags = [], level = 2, envFiles = [] }: GuestChoices,
+  choices: GuestChoices,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<GuestStarter> {
+  const { service, workload: given, drafted, flags = [], level = 2, envFiles = [] } = choices;
   const folder = dirname(service.file);
   const unfit = dispensableUnfitOf(service);
   const nodes = nodesOf(service.config).filter(
@@ -71,7 +87,7 @@ export async function writeGuestStarter(
   const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
   const isOffered = given === undefined && !isDatabase;
-  const workload = isOffered ? join(folder, REQUESTS_FILE) : given;
+  const workload = isOffered ? join(folder, REQUESTS_FILE) : (drafted ?? given);
   // Without requests a run starts only the members.
   const isWhole = workload !== undefined || service.listed.length === 0;
   const without = isWhole ? [...service.leftOut, ...unfit] : [];
@@ -91,18 +107,12 @@ export async function writeGuestStarter(
     const steps = stepsFor(join(folder, REQUESTS_FILE), entrances, counted, env);
     return { files, notes: [adviceOn(entrances)], steps };
   };
-  const sources = sourcesOf({ files: service.files, envFile: [] }, env);
-  const requests = workload === undefined ? [] : [resolve(cwd, workload)];
-  // An override that Git ignores usually holds passwords.
-  const overrides = service.files.slice(1);
-  const shared = sources.files.filter((path) => !overrides.includes(path));
-  const needed = {
-    files: [...shared, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
-    privateFiles: [...overrides, ...sources.privateFiles, ...requests.flatMap(settingsBeside)],
-  };
+  const requests = workload === undefined || drafted !== undefined ? [] : [resolve(cwd, workload)];
+  const needed = neededBy(service, requests, env);
+  const inFolder = drafted === undefined ? undefined : folderOf(drafted);
   const offer: Part = isOffered ? orNote("request file", offerRequests) : { files: [], notes: [] };
   const workflow = orNote("workflow", () =>
-    addWorkflow(folder, flagsIn(folder), needed, { level, envFiles }),
+    addWorkflow(folder, flagsIn(folder), needed, { level, envFiles, inFolder }),
   );
   const words = ["faultline", "run", FAILOVER_SCENARIOS[level][0], ...flagsIn(cwd)];
   return {
@@ -116,14 +126,46 @@ export async function writeGuestStarter(
       ...notesOnProfiles(service),
     ],
     advice: offer.notes,
-    steps: offer.steps ?? [],
+    steps: offer.steps ?? stepsAfterDrafting(choices, inFolder, cwd),
     details: isOffered ? [LIVE_REQUESTS] : [],
     commands: [escapeControls(words.map(quoted).join(" "))],
   };
 }
 
+function neededBy({ files }: ComposeGuest, requests: readonly string[], env: Shell["env"]): Needed {
+  const sources = sourcesOf({ files, envFile: [] }, env);
+  // An override that Git ignores usually holds passwords.
+  const overrides = files.slice(1);
+  const shared = sources.files.filter((path) => !overrides.includes(path));
+  return {
+    files: [...shared, ...sources.dockerfiles, ...requests, ...requests.flatMap(bodiesOf)],
+    privateFiles: [...overrides, ...sources.privateFiles, ...requests.flatMap(settingsBeside)],
+  };
+}
+
+function folderOf(drafted: string): RequestFolder {
+  const privateFile = join(drafted, PRIVATE_FILE);
+  return existsSync(privateFile) ? { privateFile } : {};
+}
+
+function stepsAfterDrafting(
+  { workload = "" }: GuestChoices,
+  inFolder: RequestFolder | undefined,
+  cwd: string,
+): readonly string[] {
+  if (inFolder === undefined) return [];
+  const { privateFile } = inFolder;
+  const read = `Read the drafts before you commit them: they hold what you typed. Do not commit ${workload} if it has a real password or session.`;
+  if (privateFile === undefined) return [read];
+  const path = quoted(relative(cwd, privateFile));
+  return [
+    read,
+    `Git ignores the passwords in ${path}. For the workflow, store that file as the repository's secret ${PRIVATE_SECRET}.`,
+  ];
+}
+
 /** The services outside the guest that a run refuses, and that the workflow can leave out. */
-function dispensableUnfitOf({ config, outside }: ComposeGuest): readonly string[] {
+export function dispensableUnfitOf({ config, outside }: ComposeGuest): readonly string[] {
   const nodes = nodesOf(config);
   return refusedServicesOf(config).filter(
     (name) => outside.includes(name) && !isApplication(name, nodes),
@@ -152,11 +194,15 @@ function addWorkflow(
   folder: string,
   flags: readonly string[],
   needed: Needed,
-  { level, envFiles }: Pick<GuestChoices, "level" | "envFiles">,
+  { level, envFiles, inFolder }: WorkflowChoices,
 ): Part {
   const project = projectAt(folder);
-  const files = createAll(folder, guestWorkflow(project, flags, level, envFiles));
-  const lines = [flags.map(quoted).join(" "), ...envFieldsOf(project, envFiles)];
+  const files = createAll(folder, guestWorkflow(project, flags, level, envFiles, inFolder));
+  const lines = [
+    flags.map(quoted).join(" "),
+    ...envFieldsOf(project, envFiles),
+    ...(inFolder?.privateFile === undefined ? [] : [PRIVATE_FIELD]),
+  ];
   const kept = files
     .filter(({ state }) => state === "kept")
     .map(({ path }) => contentOf(join(folder, path)));

@@ -37,7 +37,7 @@ export function readLiveRequests(
   if (traitsOf(workload).requests === undefined)
     throw new UsageError(
       "a live cluster takes only a request file as its --workload",
-      "Leave --workload out, and init writes a requests.http to fill in.",
+      "Give a .har file, and init drafts request files. Or leave --workload out, and it writes a requests.http to fill in.",
     );
   const file = resolve(cwd, workload);
   const requests = requestFileAt(file);

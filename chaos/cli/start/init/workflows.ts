@@ -45,6 +45,8 @@ const MINUTES = {
   table: 120,
   scenarios: 50,
   failover: 80,
+  // Each file is a run of its own, and GitHub ends a job after six hours.
+  folder: 340,
   others: 10,
 } as const;
 
@@ -230,6 +232,25 @@ ${jobOf(project, "stack-report", nightly)}`;
   return { [`${root}${FOLDER}/faultline-${name}.yml`]: text };
 }
 
+/** The workload is a folder of request files. */
+export interface RequestFolder {
+  /** Git ignores it, so a job writes it from a secret. An absolute path. */
+  readonly privateFile?: string;
+}
+
+export const PRIVATE_SECRET = "FAULTLINE_PRIVATE_ENV";
+export const PRIVATE_FIELD = `env: { PRIVATE: "\${{ secrets.${PRIVATE_SECRET} }}" }`;
+
+function privateStep(project: Project, { privateFile }: RequestFolder = {}): readonly string[] {
+  if (privateFile === undefined) return [];
+  const lines = [
+    `${stepIn(project, project.folder, [PRIVATE_FIELD])} |`,
+    `test -n "$PRIVATE" || { echo 'The secret ${PRIVATE_SECRET} is not set.'; exit 1; }`,
+    `(umask 077 && printf '%s\\n' "$PRIVATE" > ${quoted(pathFrom(project.folder, privateFile))})`,
+  ];
+  return [lines.join(SCRIPT)];
+}
+
 /**
  * @param flags the words of `run` that select the protected service and the application's requests
  * @param envFiles Compose reads these in place of `.env`
@@ -239,22 +260,25 @@ export function guestWorkflow(
   flags: readonly string[],
   level: keyof typeof FAILOVER_SCENARIOS = 2,
   envFiles: readonly string[] = [],
+  inFolder?: RequestFolder,
 ): Workflow {
+  const minutes = inFolder === undefined ? MINUTES.failover : MINUTES.folder;
   const name = `faultline-failover${suffixOf(project)}`;
   const root = wayToRoot(project);
   const run = [
-    runStep(project, MINUTES.failover, envFieldsOf(project, envFiles)),
+    runStep(project, minutes, envFieldsOf(project, envFiles)),
     `exec faultline run ${FAILOVER_SCENARIOS[level].join(" ")} --failovers ${FAILOVERS}`,
     flags.map(literal).map(quoted).join(" "),
     `--out ${root}results/failover ${REPORTERS}`,
     baselineFlag(project, "results/base"),
   ].join(SCRIPT);
-  const steps = withBaseline(name, { "results/failover": "results/base" }, [run]);
+  const runs = [...privateStep(project, inFolder), run];
+  const steps = withBaseline(name, { "results/failover": "results/base" }, runs);
   const text = `# Crashes and partitions the protected service's host ${FAILOVERS} times each, under your application's requests.
 # A pull request is compared with its base branch. The nightly run keeps that baseline from expiring.
 ${headOf(name, "32 2 * * *")}
   failover:
-    timeout-minutes: ${MINUTES.failover + MINUTES.others}
+    timeout-minutes: ${minutes + MINUTES.others}
 ${jobOf(project, "failover-report", steps)}`;
   return { [`${root}${FOLDER}/${name}.yml`]: text };
 }
