@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import type { StackNode } from "../../harness/docker/file/stack.ts";
 import { entrancesOf } from "../../harness/servers/external/entrances/starters.ts";
+import { escapeControls } from "../../harness/support/input/escape.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
 import { type Draft, type Drafts, draftsOf, type Obstacle } from "./drafts.ts";
 import { isEdited, prepareFolder, removeDraft, UNPROVEN, writeDraft } from "./folder.ts";
@@ -83,13 +84,24 @@ async function tryAll(
       continue;
     }
     job.onProgress(`trying ${name}.http (${results.length + 1} of ${drafts.length})`);
-    const { text, failure } = await bestOf(draft, path, trial);
-    if (failure === undefined) removeDraft(path + UNPROVEN);
-    if (failure?.stage !== "login") writeDraft(failure ? path + UNPROVEN : path, text);
+    const outcome = await bestOf(draft, path, trial);
+    save(path, outcome);
+    const { failure } = outcome;
     const state = failure?.stage ?? "proven";
     results.unshift({ name, label, hasLooseKey, state, message: failure?.message });
   }
   return results;
+}
+
+/** A failed draft ends with its reason, which is then known even if `init` is interrupted. */
+function save(path: string, { text, failure }: Outcome): void {
+  if (failure === undefined) {
+    removeDraft(path + UNPROVEN);
+    writeDraft(path, text);
+  } else if (failure.stage !== "login") {
+    const [reason = ""] = failure.message.split("\n");
+    writeDraft(path + UNPROVEN, `${text}\n# # Its trial failed: ${escapeControls(reason)}\n`);
+  }
 }
 
 /** The first way to send it that passes, or else the likeliest. */

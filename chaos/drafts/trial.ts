@@ -37,6 +37,8 @@ export interface TrialSetting {
 }
 
 const PATIENCE_MS = 3_000;
+/** The proof then sends eight writes at once, and not the fifty of a run. */
+const PERIOD_MS = 125;
 const START_MS = 120_000;
 const POLL_MS = 250;
 const RESENT = /^setup_(login|cookie)/;
@@ -91,7 +93,7 @@ export class Trial {
       text += renderCounts(await placesOf(stores, services, before, after));
     });
     if (failure !== undefined) return { text, failure };
-    if (text === draft) return { text, failure: { stage: "store", message: "" } };
+    if (text === draft) return { text, failure: { stage: "store", message: "no store was found" } };
     const unproven = await this.#withLoad(text, path, "proof", (load) =>
       load.prove(this.#patienceMs),
     );
@@ -137,6 +139,7 @@ export class Trial {
     return new RequestLoad(file, {
       clock: this.#clock,
       target: this.#endpoint(identity),
+      probePeriodMs: PERIOD_MS,
       options: { drainMs: this.#patienceMs },
       earlierSetup: { id: nextId(), drawn: [], replies, refusals: { statuses: [], pages: [] } },
     });
