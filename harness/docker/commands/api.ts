@@ -3,7 +3,7 @@
  * `docker exec` would name no process to kill, and gives its own failures as exit statuses.
  */
 import { Agent, type IncomingMessage, request } from "node:http";
-import { Duplex } from "node:stream";
+import { Duplex, PassThrough } from "node:stream";
 import { json } from "node:stream/consumers";
 import type { Origin, RunProject } from "../project.ts";
 
@@ -28,7 +28,11 @@ export class EngineApi extends Agent {
 
   override createConnection(): Duplex {
     const child = this.#project.spawn(["docker", "system", "dial-stdio"]);
-    const connection = Duplex.from({ readable: child.stdout, writable: child.stdin });
+    // Node destroys a child's stdin at its exit. That must not discard the output that is unread.
+    const input = new PassThrough();
+    input.pipe(child.stdin);
+    const connection = Duplex.from({ readable: child.stdout, writable: input });
+    connection.once("end", () => connection.destroy());
     connection.on("error", ignore).once("close", () => child.kill());
     return Object.assign(connection, SOCKET_METHODS);
   }
