@@ -42,6 +42,7 @@ import { nativeStalls } from "./native-stalls.ts";
 import { planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { realSites } from "./real-sites.ts";
+import { recording } from "./recording.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -129,6 +130,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   },
   "count-cost": { title: "A run of the guest book with `COUNT`, `compose`", measure: countCost },
   "count-look": { title: "One look of `COUNT`", measure: countLook },
+  recording: { title: "Drafts from a long recording", measure: recording },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
   answer: { title: "The distance guide's answer, `compose`", measure: answerTime },
