@@ -1,5 +1,5 @@
 /** `init` turns the guest book's recording into a folder, on a throwaway copy of its stack. */
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
@@ -11,6 +11,8 @@ t.setTimeout(options.timeout);
 
 await t.test("the guest book's recording becomes a proven file", options, async (t) => {
   const cwd = copyOfGuestbook(t);
+  // The workflow goes to the root of the nearest repository.
+  mkdirSync(join(cwd, ".git"));
   const line = "init --guest ./compose.yml --workload ./session.har";
   const { status, out, err } = await inProject(cwd, line);
   t.equal(status, 0, "exit status", { out, err });
