@@ -257,7 +257,12 @@ function lostWrites(document: VerdictDocument): Fact {
   ];
   // A loss that the scenario or a forced promotion accepts is still a loss.
   const tone = check?.verdict === "fail" ? "fail" : "unknown";
-  return { label, value: whole(acknowledged), detail: details.join("; "), tone };
+  // A total shows the fewest writes that are lost, and neither which nor how old they are.
+  const isByTotal = (document.stories ?? []).some(
+    (story) => story.check === "durability" && story.reads.some((it) => it.finding === "totals"),
+  );
+  const least = isByTotal && oldestMs === null ? "at least " : "";
+  return { label, value: least + whole(acknowledged), detail: details.join("; "), tone };
 }
 
 function divergence({ checks, divergence: found, vms }: VerdictDocument): Fact {

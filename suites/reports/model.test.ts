@@ -276,3 +276,14 @@ await t.test("checks, stages and figures that reports do not know are shown by n
   t.match(text, /leader changes +2\n/);
   t.match(renderBatch(summarizeBatch([{ verdict, record: "" }]), screen), /replay log +1 +20 /);
 });
+
+await t.test("the card of lost writes says so if a total only gives the fewest", async (t) => {
+  const cardWith = (finding: string, oldestMs: number | null): string | undefined => {
+    const read = { name: "read", at: "", request: "", reply: "", finding, isWhole: false };
+    const told = { title: "", at: "", remedy: "", sent: [], otherCount: 0, others: [], log: [] };
+    const stories = [{ ...told, check: "durability", reads: [read] }];
+    const lost = { acknowledged: 8, oldestMs };
+    return summaryView({ ...RELEASED.verdict, lost, stories }).headline[0]?.value;
+  };
+  t.same([cardWith("totals", null), cardWith("absent", 5)], ["at least 8", "8"]);
+});
