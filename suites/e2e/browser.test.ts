@@ -65,6 +65,11 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
   t.match(story[0], `Fault 1: ${MARKUP} of b.`);
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
+  t.match(
+    await page.evaluate("getComputedStyle(document.querySelector('.story .scroll')).background"),
+    /local.*local.*scroll.*scroll/,
+    "shadows show where the events go on",
+  );
   await page.getByText("All recorded events").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");
   const rows = region("Events").locator("details tbody tr:visible");
