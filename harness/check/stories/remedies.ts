@@ -25,7 +25,7 @@ export const REMEDIES = {
   otherRows:
     "The run does not show what has removed them. If they matter, keep them in a durable table.",
   unexplained:
-    "Reply only after the write is committed and synced. The run does not show where it was lost.",
+    "Reply only after the write is committed and synced to disk. The replies do not show where it was lost.",
 } as const;
 
 /** A half-done write has many causes, so it needs a damaged file of its own. */
