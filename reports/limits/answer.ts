@@ -34,6 +34,11 @@ export function describeLimitDistance(rttMs: number, sweep: Sweep): string {
   return (sweep.basis?.isFailoverJudged ? describeFloored : describeDistance)(rttMs, sweep);
 }
 
+/** @param located what precedes a limit that is more than a lower bound */
+export function describeReach(rttMs: number, curve: Curve, sweep: Sweep, located = ""): string {
+  return (curve.isLimitFarther === true ? "at least " : located) + describeAtMost(rttMs, sweep);
+}
+
 function describeFloored(rttMs: number, sweep: Sweep): string {
   return `${floored(distanceOfRtt(rttMs, sweep), 0)} ${sweep.unit}`;
 }
@@ -43,7 +48,7 @@ export function describeDistance(rttMs: number, scale: Scale): string {
 }
 
 /** The limit of each level, in one sentence. */
-export function describeLimits(findings: Findings, isBeforeFailover = false): string {
+export function describeLimits(findings: Findings): string {
   const goals = describeGoals(findings.objectives.map(({ text }) => text));
   const [beside, far] = findings.curves[0]?.byPlacement ?? [];
   if (beside !== undefined && far !== undefined)
@@ -53,7 +58,7 @@ export function describeLimits(findings: Findings, isBeforeFailover = false): st
     const isRepeated = byFlush !== undefined && index > 0 && limits[index] === limits[0];
     return `${subjectOf(level, findings.sweep)} ${isRepeated ? "does the same" : limits[index]}`;
   });
-  return `For ${goals}${isBeforeFailover ? " before a failover" : ""}, ${clauses.join("; ")}.`;
+  return `For ${goals}, ${clauses.join("; ")}.`;
 }
 
 const NO_YES = ", but that is undecided: no measured point is a yes with 95% confidence";
@@ -64,11 +69,20 @@ function hasYes(points: readonly Point[]): boolean {
 
 /** With an unknown flush time, the limit for the slowest disks comes first. */
 function describeLimit(curve: Curve, findings: Findings): string {
-  if (curve.byFlush === undefined) return clause(curve, findings);
-  const [fast, slow] = curve.byFlush;
-  if (clause(fast, findings) === clause(slow, findings)) return clause(slow, findings);
+  const { byFlush, condition, planRttMs, limitBeforeFailoverRttMs: beforeMs } = curve;
+  const afterMs = curve.afterFailover?.limitRttMs;
+  const isShorter = Boolean(beforeMs) && afterMs !== beforeMs;
+  if (isShorter && planRttMs && (hasYes(curve.points) || condition !== undefined)) {
+    const disks =
+      byFlush === undefined ? "" : ` with a flush of ${describeTime(byFlush[1].flushMs)}`;
+    return `reaches ${describeReach(planRttMs, curve, findings.sweep)} after a failover${disks}`;
+  }
+  const when = isShorter ? " before a failover" : "";
+  if (byFlush === undefined) return clause(curve, findings, when);
+  const [fast, slow] = byFlush;
+  if (clause(fast, findings) === clause(slow, findings)) return clause(slow, findings, when);
   const [first = "", second = ""] = [slow, fast].map((end) =>
-    clause(end, findings, ` with a flush of ${describeTime(end.flushMs)}`),
+    clause(end, findings, `${when} with a flush of ${describeTime(end.flushMs)}`),
   );
   const isDoubtShared = [slow, fast].every(({ range, points }) => range && !hasYes(points));
   return `${isDoubtShared ? first.replace(NO_YES, "") : first}, and ${second}`;
@@ -82,31 +96,30 @@ function clause(curve: Curve, { sweep, objectives }: Findings, when = ""): strin
     return `has no answer${when}${sweep.application && curve.obstacle ? "" : `: ${whyUnknown(points)}`}`;
   const isObvious = objectives.every(({ text }) => text === breaksFirst);
   const cause = isObvious ? "" : `, where "${breaksFirst}" breaks first`;
-  const doubt = hasYes(points) ? "" : NO_YES;
+  const doubt = hasYes(points) || curve.condition !== undefined ? "" : NO_YES;
   if (limit !== null) {
     const interval = `${Math.floor(distanceOfRtt(limit.low, sweep))} to ${Math.ceil(distanceOfRtt(limit.high, sweep))} ${sweep.unit}`;
-    return `reaches ${describeLimitDistance(limit.rttMs, sweep)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${when}${cause}${doubt}`;
+    // A requirement breaks somewhere beyond the last point that met it.
+    const least = objectives.some(({ text }) => text === breaksFirst) ? "" : "at least ";
+    return `reaches ${least}${describeLimitDistance(limit.rttMs, sweep)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${when}${cause}${doubt}`;
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)${when}`;
   if (curve.outcome !== "beyond")
     return `${isUndecided(curve) ? "is undecided" : "fails"} at the nearest measured point, ${end(range.from)}${cause}`;
-  if (doubt === "" && endsUndecided(curve))
+  if (hasYes(points) && endsUndecided(curve))
     return `fails at no measured point, but is undecided at ${end(range.to)}`;
-  return `passes up to ${end(range.to)}, so its limit is beyond the measured range${doubt}`;
+  return `reaches at least ${end(range.to)}${doubt}`;
 }
 
 /** Whether a range's sentence for this curve has neither a limit, nor a firm pass or failure. */
 export function isUndecided(curve: Curve): boolean {
-  const { outcome, points, obstacle } = curve;
-  if (outcome === "below")
-    return (
-      obstacle?.answer === "undecided" && points.find(({ isOnCurve }) => isOnCurve)?.answer !== "no"
-    );
+  const { outcome, points } = curve;
+  if (outcome === "below") return points.find(({ isOnCurve }) => isOnCurve)?.answer !== "no";
   return outcome === "unknown" || !hasYes(points) || (outcome === "beyond" && endsUndecided(curve));
 }
 
 /** The farthest usable point is neither a yes nor a no. */
-export function endsUndecided({ points }: Curve): boolean {
+function endsUndecided({ points }: Curve): boolean {
   return points.findLast(({ isOnCurve }) => isOnCurve)?.answer === "undecided";
 }
 

@@ -8,18 +8,19 @@ import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
 import {
   describeAsGiven,
-  describeAtMost,
   describeDistance,
   describeLimitDistance,
+  describeReach,
   distanceOfRtt,
 } from "./answer.ts";
 import { isOnMeasuredAxis } from "./axis.ts";
 import type { Curve, Findings, Interval } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
-import { describeFlushes, endsOf } from "./flush-range.ts";
+import { endsOf } from "./flush-range.ts";
 import { lagPanels } from "./lag-chart.ts";
 import { type Metric, nameOf, type Objective } from "./objective.ts";
 import { askedRtt, type Sweep } from "./sweep.ts";
+import { describeTime } from "./units.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
@@ -246,11 +247,13 @@ function lineMarks({ findings, objective, colours }: Panel, curve: Curve): Plot.
   const series = seriesOf(curve, sweep, metric);
   // Two flush times and their medians would be too many lines.
   const isMedianShown = hasMedian(metric) && curves.includes(curve);
+  const isBetterEnd = curves.some((own) => own !== curve && endsOf(own)[0] === curve);
+  const dashes = isBetterEnd ? { strokeDasharray: "8 5" } : {};
   const medians = isMedianShown ? seriesOf(curve, sweep, { ...metric, percentile: 50 }) : [];
   return [
     Plot.line(medians, { ...usable, strokeDasharray: "4 3", strokeWidth: 1 }),
     Plot.ruleX(series, { x: "rtt", y1: "low", y2: "high", stroke, opacity: 0.4, clip: true }),
-    Plot.line(series, { ...usable, strokeWidth: level < 3 ? 3 : 1.5 }),
+    Plot.line(series, { ...usable, ...dashes, strokeWidth: level < 3 ? 3 : 1.5 }),
     Plot.dot(series, {
       ...at,
       r: level < 3 ? 5 : 3,
@@ -260,25 +263,24 @@ function lineMarks({ findings, objective, colours }: Panel, curve: Curve): Plot.
   ];
 }
 
-/** A level's limits, each rounded as in the text. That of a yes is its reach. */
+/** A level's limits, each as the text has it. That of a yes is its reach. */
 function limitsOf(curve: Curve, { findings: { sweep }, objective }: Panel): readonly Mark[] {
   const reach = (x: number): Mark => ({
     x,
-    label: describeAtMost(x, { ...sweep, given: "distance" }),
+    label: describeReach(x, curve, { ...sweep, given: "distance" }),
   });
   const { limitBeforeFailoverRttMs: beforeMs, afterFailover } = curve;
-  const own = endsOf(curve).flatMap(({ limit, breaksFirst, decision }) => {
+  if (beforeMs !== undefined && afterFailover?.objective === objective.text) {
+    const { limitRttMs, points = [] } = afterFailover;
+    return limitRttMs && points.some(({ answer }) => answer !== "yes") ? [reach(limitRttMs)] : [];
+  }
+  return endsOf(curve).flatMap(({ limit, breaksFirst, decision }) => {
     if (limit === null || breaksFirst !== objective.text) return [];
     const x = limit.rttMs;
     if (decision === null) return { x, label: describeLimitDistance(x, sweep) };
-    const reachMs = decision.answer === "no" ? null : (beforeMs ?? decision.holdsUpToRttMs);
+    const reachMs = decision.holdsUpToRttMs;
     return reachMs === null ? { x, label: describeDistance(x, sweep) } : reach(reachMs);
   });
-  if (beforeMs === undefined || afterFailover?.objective !== objective.text) return own;
-  const { limitRttMs, points = [] } = afterFailover;
-  const isLocated = limitRttMs && points.some(({ answer }) => answer !== "yes");
-  // Three labels would overlap, so the faster disks' limit gives way.
-  return isLocated ? [reach(limitRttMs), ...own.slice(-1)] : own;
 }
 
 /** Marks each limit once. */
@@ -322,10 +324,14 @@ function notesOf(
 ): readonly string[] {
   const { sweep } = findings;
   const { metric } = objective;
-  const flushes = findings.curves.map(describeFlushes)[0] ?? "";
-  const lines = sweep.application === undefined ? flushes : "before and after a failover";
+  const [fast, slow] = (findings.curves[0]?.byFlush ?? []).map(({ flushMs }) =>
+    describeTime(flushMs),
+  );
+  const flushes = slow === undefined ? "" : `solid: ${slow} flush, dashed: ${fast} flush`;
+  const lines =
+    sweep.application === undefined ? flushes : "solid: after a failover, dashed: before";
   const notes = [
-    ...(lines === "" ? [] : [`lines: ${lines}`]),
+    ...(lines === "" ? [] : [lines]),
     ...(hasMedian(metric) && lines === "" ? ["dashed: median"] : []),
     ...("percentile" in metric && lines === ""
       ? [sweep.basis === undefined ? "bars: error" : "estimates with error bars"]

@@ -6,6 +6,7 @@ import { distanceOfRtt } from "./answer.ts";
 import { isOnMeasuredAxis } from "./axis.ts";
 import type { Point } from "./curves.ts";
 import type { Sweep } from "./sweep.ts";
+import { floored } from "./units.ts";
 
 export interface ColumnGroup {
   readonly title: string;
@@ -13,7 +14,7 @@ export interface ColumnGroup {
 }
 
 export const LEGEND =
-  "The tables show what the clients saw in this bed, and the answer at each distance. Clients are at the active site. " +
+  "The tables show what the clients saw in this bed. Clients are at the active site. " +
   "Resync after a site loss: from its restart to redundancy, with the test's data only. A dash: not measured.";
 
 export const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
@@ -23,16 +24,18 @@ export function group(title: string, cells: Record<string, (point: Point) => str
   return { title, columns: Object.entries(cells).map(([head, cell]) => ({ head, cell })) };
 }
 
-function resultOf({ usable, answer }: Point): string {
-  return !usable && answer === "undecided" ? "busy" : (answer ?? "-");
-}
+export const BUSY = group("", { "": (point) => (point.usable ? "" : "busy") });
 
 function placeOf(sweep: Sweep): ColumnGroup {
   return group("", { [sweep.unit]: (point) => whole(distanceOfRtt(point.setRttMs, sweep)) });
 }
 
+/** Rounded down, since a time just under its objective would otherwise look like a miss. */
 function latency(kind: "write" | "read" | "request"): ColumnGroup {
-  const cell = (rank: "p50" | "p99") => (point: Point) => ms(point[`${kind}Ms`]?.[rank] ?? null);
+  const cell = (rank: "p50" | "p99") => (point: Point) => {
+    const value = point[`${kind}Ms`]?.[rank] ?? null;
+    return value === null || value >= 100 ? whole(value) : floored(value, 2).toFixed(2);
+  };
   return group(`${kind} ms`, { p50: cell("p50"), p99: cell("p99") });
 }
 
@@ -55,7 +58,7 @@ export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
     ...(sweep.request === undefined
       ? [latency("write"), latency("read"), rates]
       : [latency("request"), latency("write"), latency("read")]),
-    group("", { meets: resultOf }),
+    BUSY,
   ];
 }
 

@@ -4,7 +4,7 @@ import { describeAsGiven } from "./answer.ts";
 import type { Cost, Curve, Findings, Interval } from "./curves.ts";
 import { describeAcross } from "./flush-range.ts";
 import { nameOf } from "./objective.ts";
-import { placementsTableOf } from "./placements.ts";
+import { describePlacement, placementsTableOf } from "./placements.ts";
 import { askedRtt, bedSourceOf, type Sweep, sampleSourceOf, subjectOf } from "./sweep.ts";
 import { describeBudget, describeLatency, describeTime } from "./units.ts";
 
@@ -65,14 +65,6 @@ function tailNameOf(costs: readonly Cost[], sweep: Sweep): string {
   return sweep.isDatabase === true ? "+ waits for the log" : "+ waits under load";
 }
 
-/** A row for the table of parts, where the sentences of `describeCost` do not fit. */
-export function budgetRowsOf({ curves, sweep }: Findings): readonly (readonly string[])[] {
-  if (sweep.application !== undefined) return [];
-  const budgetsMs = curves.flatMap(({ cost }) => (cost ? (cost.budgetMs ?? 0) : []));
-  const cells = budgetsMs.map((ms) => (ms > 0 ? `under ${describeBudget(ms)}` : "none"));
-  return budgetsMs.some((ms) => ms > 0) ? [["budget without distance", ...cells]] : [];
-}
-
 const SOURCES: Readonly<Record<Cost["baseSource"], string>> = {
   simulated: "assumed",
   calculated: "assumed",
@@ -96,7 +88,9 @@ function withError(part: Interval | null, show = time): string {
 export function partsTableOf(findings: Findings): readonly (readonly string[])[] {
   const { sweep, curves } = findings;
   if (sweep.application !== undefined) return placementsTableOf(findings);
-  const costs = curves.flatMap(({ cost, level }) => (cost ? { ...cost, level } : []));
+  const costs = curves.flatMap(({ cost, level, afterFailover }) =>
+    cost ? { ...cost, level, afterFailover } : [],
+  );
   const [first] = costs;
   if (first === undefined) return [];
   const slowMs = curves[0]?.byFlush?.[1].flushMs;
@@ -142,6 +136,9 @@ export function partsTableOf(findings: Findings): readonly (readonly string[])[]
     row("= estimate", ({ totalMs, isSaturated }) =>
       isSaturated ? "unbounded" : withError(totalMs),
     ),
+    ...(costs.some((cost) => cost.afterFailover)
+      ? [row("after a failover", describePlacement)]
+      : []),
     ...(isSimulated(sweep.bed) || costs.every((cost) => observed(cost) === "")
       ? []
       : [row(`measured ${where}`, observed)]),

@@ -1,10 +1,10 @@
 /**
  * Writes the results of `faultline limits` as CSV, one row for each distance and protection level.
- * An empty field was not measured.
+ * An empty field was not measured. The last columns, and `answer`, are those of the table.
  */
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import { csvField } from "../support/escape.ts";
-import type { Findings, Point } from "./curves.ts";
+import type { Findings, Point, Row } from "./curves.ts";
 import { nameOf } from "./objective.ts";
 
 const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>> = {
@@ -39,7 +39,17 @@ const REQUEST_COLUMNS: typeof COLUMNS = {
   request_p99_ms: (point) => point.requestMs?.p99 ?? null,
 };
 
-export function renderLimitsCsv({ sweep, curves, dr, objectives, recovery }: Findings): string {
+const ROW_COLUMNS: Readonly<Record<string, (row: Row) => string | number | null>> = {
+  headline: (row) => row.headline,
+  deciding_objective: (row) => row.objective,
+  deciding_estimate: (row) => row.estimate?.value ?? null,
+  spare: (row) => row.spare,
+  decided_after_failover: (row) => String(row.isAfterFailover),
+  cause: (row) => row.cause ?? row.why,
+};
+
+export function renderLimitsCsv(findings: Findings): string {
+  const { sweep, table, curves, dr, objectives, recovery } = findings;
   if (curves.length === 0 && recovery !== undefined) {
     const samples = recovery.timeline.map(
       ({ atMs, load, lagMs }) => `${atMs},${load},${lagMs}\r\n`,
@@ -68,13 +78,26 @@ export function renderLimitsCsv({ sweep, curves, dr, objectives, recovery }: Fin
       after_failover: (point: Point) => String(point.isAfterFailover === true),
     }),
   };
-  const rows = [
-    ...curves.flatMap((curve) => curve.byPlacement ?? curve),
-    { level: "dr", points: dr },
-  ].flatMap(({ level, points }) =>
-    points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),
-  );
-  return [["level", ...Object.keys(columns)], ...rows]
-    .map((row) => `${row.join(",")}\r\n`)
+  const lineOf = (level: Row["level"], rttMs: number, point?: Point) => {
+    const row = table.find((own) => own.level === level && own.rttMs === rttMs);
+    const known: Record<string, string | number | undefined> = {
+      answer: row?.answer,
+      set_rtt_ms: rttMs,
+    };
+    const fields = Object.entries(columns).map(
+      ([name, read]) => known[name] ?? (point && read(point)),
+    );
+    const decided = Object.values(ROW_COLUMNS).map((read) => row && read(row));
+    return [level, ...fields, ...decided].map(csvField);
+  };
+  const placed = curves.flatMap((curve) => curve.byPlacement ?? curve);
+  const lines = [...placed, { level: "dr", points: dr } as const].flatMap(({ level, points }) => [
+    ...points.map((point) => lineOf(level, point.setRttMs, point)),
+    ...table
+      .filter((row) => row.level === level && points.every((own) => own.setRttMs !== row.rttMs))
+      .map(({ rttMs }) => lineOf(level, rttMs)),
+  ]);
+  return [["level", ...Object.keys(columns), ...Object.keys(ROW_COLUMNS)], ...lines]
+    .map((line) => `${line.join(",")}\r\n`)
     .join("");
 }

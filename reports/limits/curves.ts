@@ -4,7 +4,7 @@
  *
  * A `Point` is one measured distance. A `Curve` has the points of one protection level, and its
  * `Limit` is the distance at which the first objective fails. A `Judgement` is the yes, no or
- * undecided for one objective or requirement.
+ * undecided for one objective or requirement. A `Row` is the answer for one distance and level.
  */
 import type { Summary } from "../../harness/check/shared/stats.ts";
 import type { LatencyMetric, Metric, Objective } from "./objective.ts";
@@ -111,8 +111,10 @@ export interface Judgement {
   readonly why: string | null;
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
-  /** The headline of an answer that only an assumption leaves undecided, such as "yes if ...". */
+  /** For an answer that only assumptions leave undecided: all that a yes takes, as "yes if ...". */
   readonly condition?: string;
+  /** It would be a no, but for hardware that is faster than the assumed one. */
+  readonly isMissedAsAssumed?: boolean;
   /** The requests fell ever further behind `--rate`. */
   readonly isSaturated?: boolean;
   /** What a no is due to. */
@@ -140,7 +142,8 @@ export const DOUBTS = {
   base: "it depends on the time without distance",
   emulated: "the VM was emulated, so only its round trips carry over",
   flush: "it depends on your disks' flush time",
-  software: "it depends on your software's time, which a test of the disk leaves out",
+  software: "it depends on your software's time, which is only assumed",
+  boot: "it depends on how long your VM takes to boot",
   placement: "it depends on where the requests come from after a failover",
   spread: "it depends on how much the time without distance varies",
   shape: "it depends on the rarest delays of your hardware",
@@ -190,7 +193,7 @@ export interface Point extends Omit<Measurement, "level" | "writesPerSecondAt32"
   readonly writesPerSecond: { readonly at1: number | null; readonly at32: number | null };
   /** Whether all objectives and requirements are met; null where one was not measured. */
   readonly meets: boolean | null;
-  /** Unlike `meets`, it allows for sampling error. */
+  /** Unlike `meets`, it allows for sampling error. In a level's curve it is that of its row. */
   readonly answer: Answer | null;
   /** On the DR curve under a stated load. Its lag and loss then come from this estimate. */
   readonly lag?: Lag | null;
@@ -210,6 +213,21 @@ export interface Decision extends Judgement {
   readonly holdsUpToRttMs: number | null;
   /** For the doubt `flush`: it is a yes if the disks flush within this time. */
   readonly yesWithinFlushMs?: number;
+}
+
+/** The answer for one distance and level, with the figures of the worse placement. */
+export interface Row extends Judgement {
+  readonly level: number | "dr";
+  readonly rttMs: number;
+  /** False for a distance that the search for a limit has added. */
+  readonly isAsked: boolean;
+  /** The answer as every output words it: its condition, or a yes with what it rests on. */
+  readonly headline: string;
+  /** The `margin` in the objective's unit. */
+  readonly spare: number | null;
+  readonly isAfterFailover: boolean;
+  /** A yes that a route of twice the assumed length may turn. */
+  readonly restsOnRoute: boolean;
 }
 
 /** What a request costs with the database at one of the two sites. */
@@ -272,7 +290,7 @@ export interface Curve {
   };
   /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
   readonly obstacle?: Judgement;
-  /** For a range: what its result assumes about a recording or the disks, at every distance. */
+  /** For a range: the condition of its nearest point. */
   readonly condition?: string;
   /** If the flush time is unknown: the curves of the fastest and the slowest, which this combines. */
   readonly byFlush?: readonly [fast: FlushEnd, slow: FlushEnd];
@@ -284,10 +302,12 @@ export interface Curve {
   readonly besideDatabase?: Placement;
   /** The application has stayed at its site, and the database runs at the other. */
   readonly afterFailover?: Placement;
-  /** Set if the answer covers a calculated `afterFailover`: the limit without it, or null. */
+  /** Set if the answer covers a calculated `afterFailover`: a lower bound on the limit without it. */
   readonly limitBeforeFailoverRttMs?: number | null;
   /** The round trip to plan with: the low end of the limit's interval, after a failover too. */
   readonly planRttMs?: number;
+  /** That round trip, or the reach of a yes, is only a lower bound. */
+  readonly isLimitFarther?: boolean;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";
   /** Round trips of the nearest and the farthest point that counts. */
@@ -356,6 +376,10 @@ export interface Findings {
   readonly sweep: Sweep;
   /** Those of the mirrored pair. */
   readonly objectives: readonly Objective[];
+  /** Nearest first. Every output shows these answers, and makes none of its own. */
+  readonly table: readonly Row[];
+  /** False if a row that was asked about, or the limit of a range, is undecided. */
+  readonly isAnswered: boolean;
   readonly curves: readonly Curve[];
   /** Empty without `--with-dr`. Objectives do not apply to these points. */
   readonly dr: readonly Point[];

@@ -1,134 +1,126 @@
 /**
- * Writes the first lines of a `faultline limits` report, such as "365 km: yes", with the margin and
- * the objective that fails first.
+ * Puts the answers of `faultline limits` into sentences: a headline such as "365 km: yes", the
+ * deciding margin, how far a yes holds, and what would turn any other answer.
  */
 
-import { describeAsGiven, describeAtMost, describeLimits, isUndecided } from "./answer.ts";
+import { describeAsGiven, describeAtMost, describeLimits, describeReach } from "./answer.ts";
+import { isAssumed } from "./assumptions.ts";
 import { describeCost } from "./cost.ts";
-import type { Answer, Curve, Findings, Judgement } from "./curves.ts";
-import {
-  conditionOf,
-  describeAcross,
-  describeFlushes,
-  describeSpan,
-  endsOf,
-} from "./flush-range.ts";
-import { nameOf, type Objective } from "./objective.ts";
-import { describeBothLimits, describeSeries, lacksFailover } from "./placements.ts";
+import type { Curve, Findings, Judgement, Row } from "./curves.ts";
+import { describeFlushes, endsOf } from "./flush-range.ts";
+import { nameOf } from "./objective.ts";
+import { describeScope, describeSeries } from "./placements.ts";
 import { describeRecovery } from "./recovery.ts";
 import { askedRtt, bedSourceOf, subjectOf } from "./sweep.ts";
-import { describeLatency, describeTime } from "./units.ts";
-
-export function answerAt({ decision }: Curve): Answer {
-  return decision?.answer ?? "undecided";
-}
-
-/** False if the headline has an "undecided" or a condition. */
-export function isAnswered({ sweep, curves, recovery }: Findings): boolean {
-  const isOpen = (curve: Curve): boolean =>
-    askedRtt(sweep) === null
-      ? curve.condition !== undefined || endsOf(curve).some(isUndecided)
-      : answerAt(curve) === "undecided";
-  return !curves.some(isOpen) && recovery?.decision?.answer !== "undecided";
-}
-
-/** An answer that only the flush time leaves open is a condition. An application has two. */
-function headlineOf(curve: Curve): string {
-  const [beside, far] = curve.byPlacement?.map(answerAt) ?? [];
-  if (far !== undefined)
-    return `${answerAt(curve)} (${beside} beside the database, ${far} after a failover)`;
-  return curve.decision === null ? "undecided" : conditionOf(curve.decision);
-}
+import { amountOf, describeFigure, leadingRowsOf } from "./table.ts";
+import { describeTime } from "./units.ts";
 
 /** For one distance, the answer there. For several, the limit. */
 export function answerOf(findings: Findings): string {
-  const { sweep, curves, recovery } = findings;
-  const where = describeAsGiven(Math.max(0, ...sweep.rttsMs), sweep);
-  const copy = recovery?.decision ? conditionOf(recovery.decision) : undefined;
-  const [condition] = curves.flatMap((curve) => curve.condition ?? []);
-  const afterFailover = askedRtt(sweep) === null ? describeFailoverLimits(findings) : "";
-  if (askedRtt(sweep) === null && curves.length > 0)
+  const { sweep, curves, table } = findings;
+  const farthestMs = Math.max(0, ...sweep.rttsMs);
+  const where = describeAsGiven(farthestMs, sweep);
+  const rows = table.filter(({ rttMs }) => rttMs === farthestMs);
+  if (askedRtt(sweep) === null && curves.length > 0) {
+    const [condition] = curves.flatMap((curve) => curve.condition ?? []);
+    const copy = rows.find(({ level }) => level === "dr");
     return (
-      describeLimits(findings, afterFailover !== "") +
-      afterFailover +
-      (condition === undefined
-        ? ""
-        : ` For this ${sweep.recording ? "recording" : "range"}: ${condition}.`) +
-      (copy === undefined ? "" : ` A recovery site at ${where}: ${copy}.`)
+      describeLimits(findings) +
+      (condition === undefined ? "" : ` For this range: ${condition}.`) +
+      (copy === undefined ? "" : ` A recovery site at ${where}: ${copy.headline}.`)
     );
-  const [only = "undecided", other] = new Set([...curves.map(headlineOf), ...(copy ? [copy] : [])]);
-  const each = curves.map((curve) => `${headlineOf(curve)} at ${subjectOf(curve.level, sweep)}`);
-  if (copy !== undefined) each.push(`${copy} for a recovery site`);
-  const scope = only === "yes" && curves.length > 0 ? scopeOf(findings) : "";
-  return `${where}: ${other === undefined ? only + scope : each.join(", ")}`;
-}
-
-/** What a yes is limited to, because nothing else was measured. */
-function scopeOf(findings: Findings): string {
-  if (findings.objectives.length === 0) return " for bandwidth";
-  const isJudged = findings.sweep.basis?.isFailoverJudged === true;
-  return isJudged && lacksFailover(findings) ? " before a failover" : "";
-}
-
-/** For a range: a sentence with the limits that a failover shortens. Empty if it shortens none. */
-function describeFailoverLimits({ curves, sweep }: Findings): string {
-  const clauses = curves.flatMap((curve) => {
-    const limitMs = curve.afterFailover?.limitRttMs ?? null;
-    if (limitMs === null || describeBothLimits(curve, sweep) === "") return [];
-    const reach =
-      limitMs === 0 ? "fails at any distance" : `reaches ${describeAtMost(limitMs, sweep)}`;
-    return `${subjectOf(curve.level, sweep)} ${reach}`;
-  });
-  return clauses.length === 0 ? "" : ` After a failover, ${clauses.join("; ")}.`;
-}
-
-/** A paragraph for each level that has something to add to the answer. */
-export function reasonsOf(findings: Findings): readonly string[] {
-  const reasons = findings.curves.flatMap((curve) => {
-    const reason = reasonOf(curve, findings);
-    return reason === "" ? [] : `${subjectOf(curve.level, findings.sweep)}: ${reason}`;
-  });
-  return [...reasons, describeRecovery(findings)].filter(Boolean);
-}
-
-export function reasonOf(curve: Curve, findings: Findings): string {
-  return [verdictOf(curve, findings), describeCause(curve), describeCost(curve, findings.sweep)]
-    .filter(Boolean)
-    .join(" ");
-}
-
-/** Empty unless the answer is a no. */
-export function describeCause({ decision, obstacle }: Curve): string {
-  const { cause, remedy } = decision ?? obstacle ?? {};
-  return cause === undefined ? "" : `Cause: ${cause}. ${remedy}.`;
-}
-
-/** Why the level got its answer, and how far a yes holds. Empty for a range with a clear limit. */
-export function verdictOf(curve: Curve, findings: Findings): string {
-  const judgement = curve.decision ?? curve.obstacle;
-  if (judgement === undefined) return describePlan(curve, findings);
-  const { during, answer, remedy, doubt } = judgement;
-  const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
-  // `describeAfterFailover` gives the other placement, and the remedy.
-  if (doubt === "placement") {
-    const margin = describeMargin({ ...judgement, answer: "yes" }, findings, curve);
-    const limits = describeBothLimits(curve, findings.sweep);
-    return `before a failover, ${when}${margin}${limits && ` That holds up to about ${limits}.`}`;
   }
-  const sentences = [
+  const [only = "undecided", other] = new Set(rows.map(({ headline }) => headline));
+  const each = rows.map(({ headline, level }) =>
+    level === "dr"
+      ? `${headline} for a recovery site`
+      : `${headline} at ${subjectOf(level, sweep)}`,
+  );
+  const separator = rows.some(({ condition }) => condition !== undefined) ? "; " : ", ";
+  return `${where}: ${other === undefined ? only : each.join(separator)}`;
+}
+
+/** For the JSON: a paragraph for each level that has something to add to the answer. */
+export function reasonsOf(findings: Findings): readonly string[] {
+  const { curves, sweep } = findings;
+  const reasons = curves.flatMap((curve) => {
+    const reason = joined(verdictOf(curve, findings), describeCost(curve, sweep));
+    return reason === "" ? [] : `${subjectOf(curve.level, sweep)}: ${reason}`;
+  });
+  return [...reasons, describeRecovery(findings), describeRoute(findings)].filter(Boolean);
+}
+
+/** The paragraphs that follow the answer, without the figures that its table has. */
+export function explanationOf(findings: Findings): readonly string[] {
+  const { sweep, curves } = findings;
+  const rows = leadingRowsOf(findings);
+  const isList = rows.length > 0 && askedRtt(sweep) === null && curves.length > 0;
+  const verdicts = isList
+    ? [answerOf(findings), ...byLevel(findings, (curve) => describePlan(curve, findings))]
+    : byLevel(findings, (curve) => verdictOf(curve, findings, rows.length > 0));
+  // Each remedy is given once, for the nearest row that needs it.
+  const remedies = (isList ? rows : []).flatMap((row) => {
+    const { level, rttMs, remedy } = row;
+    if (level === "dr" || !remedy || rows.find((own) => own.remedy === remedy) !== row) return [];
+    const broken = row.answer === "no" && row.why !== null ? `${row.why}. ` : "";
+    return `${subjectOf(level, sweep)} at ${describeAsGiven(rttMs, sweep)}: ${broken}${remedy}.`;
+  });
+  return [...verdicts, ...remedies, describeRoute(findings), describeScope(findings)].filter(
+    Boolean,
+  );
+}
+
+/** One paragraph if all levels have the same, and otherwise one for each. */
+export function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string): string[] {
+  const [only = "", other] = new Set(curves.map(textOf));
+  if (other === undefined) return only === "" ? [] : [only.charAt(0).toUpperCase() + only.slice(1)];
+  return curves.flatMap((curve) =>
+    textOf(curve) === "" ? [] : `${subjectOf(curve.level, sweep)}: ${textOf(curve)}`,
+  );
+}
+
+const joined = (...sentences: readonly string[]): string => sentences.filter(Boolean).join(" ");
+
+/** A limit in miles or kilometres always rests on the route. */
+function describeRoute({ table, sweep }: Findings): string {
+  const hasLimit = askedRtt(sweep) === null && table.some(({ answer }) => answer === "yes");
+  const isNeeded = hasLimit || table.some(({ isAsked, restsOnRoute }) => isAsked && restsOnRoute);
+  return isNeeded && isAssumed(sweep, "--route-factor")
+    ? `The assumed route is ${sweep.routeFactor} times the straight line. A real one can take twice as long: measure yours with ping, for --ping.`
+    : "";
+}
+
+/**
+ * Why the level got its answer, and how far a yes holds. Empty for a range with a clear limit.
+ * @param isTabled a table has the estimate, and the cause or doubt
+ */
+function verdictOf(curve: Curve, findings: Findings, isTabled = false): string {
+  const { sweep, table } = findings;
+  const row = table.find(({ level, rttMs }) => level === curve.level && rttMs === askedRtt(sweep));
+  const judgement: (Judgement & Partial<Row>) | undefined = row ?? curve.obstacle;
+  if (judgement === undefined) return describePlan(curve, findings);
+  const { during, estimate, cause, remedy } = judgement;
+  const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
+  const margin =
+    (estimate === null ? "" : describeSeries(curve)) +
+    when +
+    (describeSlowDisks(curve, findings) || describeMargin(judgement, findings, curve));
+  return joined(
     describePlan(curve, findings),
-    (judgement.estimate === null ? "" : describeSeries(curve)) +
-      when +
-      (describeSlowDisks(curve, findings) || describeMargin(judgement, findings, curve)),
-    remedy === undefined || answer === "no" ? describeReach(curve, findings) : `${remedy}.`,
-  ];
-  return sentences.join(" ").trim();
+    isTabled && estimate !== null && during === undefined ? "" : margin,
+    describeHold(curve, judgement, findings),
+    cause === undefined || isTabled ? "" : `Cause: ${cause}.`,
+    remedy === undefined ? "" : `${remedy}.`,
+  );
 }
 
 /** Empty unless a range's limit has an interval that reaches below it. */
 function describePlan(curve: Curve, { sweep }: Findings): string {
-  const { decision, planRttMs = 0 } = curve;
-  if (decision !== null || planRttMs === 0) return "";
+  const { decision, planRttMs = 0, afterFailover, limitBeforeFailoverRttMs } = curve;
+  if (decision !== null || planRttMs === 0 || curve.condition !== undefined) return "";
+  // The headline has a limit that a failover has shortened.
+  if (planRttMs === afterFailover?.limitRttMs && planRttMs < Number(limitBeforeFailoverRttMs))
+    return "";
   const plan = describeAtMost(planRttMs, sweep);
   const limitsMs = endsOf(curve).map(({ limit }) => limit?.rttMs ?? Infinity);
   return limitsMs.every((ms) => describeAtMost(ms, sweep) === plan) ? "" : `Plan with ${plan}.`;
@@ -138,67 +130,47 @@ function describePlan(curve: Curve, { sweep }: Findings): string {
 function describeSlowDisks({ decision, byFlush }: Curve, findings: Findings): string {
   const end = byFlush?.find((curve) => curve.decision?.answer !== "yes");
   if (decision?.doubt !== "flush" || decision.estimate !== null || !end?.decision) return "";
-  const reason = describeMargin(end.decision, findings, end);
-  return `with a flush of ${describeTime(end.flushMs)}, ${reason} Undecided: ${decision.why}.`;
+  return `with a flush of ${describeTime(end.flushMs)}, ${describeMargin(end.decision, findings, end)}`;
 }
 
 function describeMargin(
-  judgement: Judgement,
+  judgement: Judgement & Partial<Row>,
   { objectives, sweep }: Findings,
   curve: Curve,
 ): string {
-  const { answer, estimate, why, objective: text } = judgement;
+  const { answer, estimate, why, objective: text, spare = null, condition } = judgement;
   if (judgement.isSaturated === true && judgement.doubt !== "flush")
     return `the application is saturated: ${why}.`;
   if (answer === "yes" && estimate === null)
     return "the link carries the load's peak. A shorter burst can still make writes wait.";
   const objective = objectives.find((known) => known.text === text);
-  if (
-    objective === undefined ||
-    estimate === null ||
-    (answer === "undecided" && askedRtt(sweep) === null)
-  )
-    return `"${text}" ${answer === "no" ? "is broken" : `is undecided${askedRtt(sweep) === null && curve.range !== null ? " in part of the range" : ""}`}: ${why}.`;
-  const { metric, bound } = objective;
-  const amount = (value: number): string => amountOf(value, objective);
+  const isPart = askedRtt(sweep) === null && answer === "undecided";
+  if (objective === undefined || estimate === null || spare === null || isPart)
+    return `"${text}" ${answer === "no" ? "is broken" : `is undecided${isPart && curve.range !== null ? " in part of the range" : ""}`}: ${why}.`;
+  const { metric } = objective;
   const isObserved =
     metric.kind === "downtime" || (sweep.basis === undefined && metric.kind !== "resync");
-  const range = estimate.isBounded
-    ? `${amount(estimate.low)} to ${amount(estimate.high)}`
-    : `at least ${amount(estimate.low)}`;
-  const verb = isObserved
-    ? `was ${sweep.guest?.isEmulated ? "an" : "a"} ${bedSourceOf(sweep)}`
-    : "is an estimated";
-  const value = `${verb} ${amount(estimate.value)}`;
-  if (describeAcross(estimate, amount) !== amount(estimate.value)) {
-    const span =
-      answer === "yes" || !estimate.isBounded
-        ? describeAcross(estimate, amount)
-        : describeSpan([estimate.low, estimate.high], amount);
-    const across = `${nameOf(metric)} ${verb} ${span} for ${describeFlushes(curve)}`;
-    if (answer === "yes")
-      return `${across}, ${estimate.value > bound ? "over" : "under"} the ${amount(bound)} objective.`;
-    return `${across}, against ${amount(bound)}. Undecided: ${why}.`;
-  }
-  if (answer === "undecided")
-    return `${nameOf(metric)} ${value} (${range}), against ${amount(bound)}. Undecided: ${why}.`;
-  if (!estimate.isBounded && estimate.low === estimate.high)
-    return `${nameOf(metric)} is at best ${amount(estimate.value)}, against ${amount(bound)}.`;
-  const side = estimate.value > bound ? "over" : "under";
-  return `${nameOf(metric)} ${value}, ${amount(Math.abs(estimate.value - bound))} ${side} the ${amount(bound)} objective.`;
+  const observed = `was ${sweep.guest?.isEmulated ? "an" : "a"} ${bedSourceOf(sweep)}`;
+  const isBestCase = !estimate.isBounded && estimate.low === estimate.high && answer === "no";
+  const figure = joined(
+    nameOf(metric),
+    isBestCase ? "is at best" : isObserved ? observed : "is an estimated",
+    describeFigure({ estimate, answer, spare }, objective),
+    judgement.isAfterFailover && curve.series === undefined ? "after a failover" : "",
+    estimate.atSlowFlush === undefined ? "" : `for ${describeFlushes(curve)}`,
+  );
+  const goal = `the ${amountOf(objective.bound, objective)} objective`;
+  const gap = amountOf(Math.abs(spare), objective);
+  if (answer === "yes") return `${figure}, which meets ${goal} with ${gap} to spare.`;
+  if (answer === "no") return `${figure}, which misses ${goal} by ${gap}.`;
+  return `${figure}, against ${goal}.${condition === undefined ? ` Undecided: ${why}.` : ""}`;
 }
 
-export function amountOf(value: number, { metric }: Pick<Objective, "metric">): string {
-  if ("percentile" in metric || metric.kind === "downtime") return describeLatency(value);
-  if ("isInMegabytes" in metric) return `${Number(value.toPrecision(3))} MB/s`;
-  if (metric.kind === "resync") return describeTime(value);
-  return `${Number(value.toFixed(value < 99.95 ? 1 : 0))}/s`;
-}
-
-/** Says how much farther a yes holds, or whether a shorter distance would turn a no. */
-function describeReach(curve: Curve, { sweep }: Findings): string {
-  const { decision, obstacle, limit, cost, points, byFlush } = curve;
-  if ((decision ?? obstacle)?.isMissedWithoutDistance === true) {
+/** Says how much farther a yes holds, or whether a shorter distance would give one. */
+function describeHold(curve: Curve, judgement: Judgement, findings: Findings): string {
+  const { sweep, objectives } = findings;
+  const { decision, limit, cost, points, byFlush, limitBeforeFailoverRttMs: beforeMs } = curve;
+  if (judgement.isMissedWithoutDistance === true) {
     const isThisMachine =
       cost?.baseSource === "measured" && sweep.sites === undefined && cost.isSaturated !== true;
     return isThisMachine
@@ -208,12 +180,19 @@ function describeReach(curve: Curve, { sweep }: Findings): string {
   // An application's limits are in its table.
   if (decision === null || sweep.application !== undefined) return "";
   if (decision.holdsUpToRttMs !== null)
-    return `The yes holds up to about ${describeBothLimits(curve, sweep) || describeAtMost(decision.holdsUpToRttMs, sweep)}.`;
-  if (decision.answer !== "no") return "";
-  // A requirement broke somewhere between two points, which locates no limit.
-  if (limit !== null && decision.estimate === null) return "";
-  const disks = byFlush === undefined ? "" : ` with a flush of ${describeTime(byFlush[0].flushMs)}`;
-  if (limit !== null) return `The limit is near ${describeAsGiven(limit.rttMs, sweep)}${disks}.`;
+    return `The yes holds up to ${describeReach(decision.holdsUpToRttMs, curve, sweep, "about ")}.`;
+  if (decision.answer !== "no" && decision.doubt !== "placement") return "";
   const failsAtZero = points.some(({ setRttMs, answer }) => setRttMs === 0 && answer === "no");
-  return failsAtZero ? "It also fails at zero distance, so closer sites do not help." : "";
+  if (failsAtZero) return "It also fails at zero distance, so closer sites do not help.";
+  // A requirement broke somewhere between two points, which locates no limit.
+  if (decision.estimate === null) return "";
+  if (beforeMs !== undefined) {
+    // Only the objectives that a failover changes are known to hold up to there.
+    const afterMs = beforeMs || objectives.length === 1 ? curve.afterFailover?.limitRttMs : null;
+    return afterMs
+      ? `A plain yes holds up to ${describeReach(afterMs, curve, sweep, "about ")}.`
+      : "";
+  }
+  const disks = byFlush === undefined ? "" : ` with a flush of ${describeTime(byFlush[0].flushMs)}`;
+  return limit === null ? "" : `The limit is near ${describeAsGiven(limit.rttMs, sweep)}${disks}.`;
 }

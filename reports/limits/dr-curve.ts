@@ -4,7 +4,7 @@
  */
 
 import { describeDistance } from "./answer.ts";
-import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
+import { BUSY, type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
 import { bedSourceOf, DR_WRITES_PER_SECOND, isProbeLoad, type Sweep } from "./sweep.ts";
 
@@ -33,7 +33,7 @@ export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
     }),
     group("downtime", { ms: (point) => whole(point.downtimeMs) }),
     group("divergent", { peak: (point) => whole(point.peakBlocks ?? null) }),
-    group("", { "": (point) => (point.usable ? "" : "busy") }),
+    BUSY,
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Wording for answers that must hold for a range of flush times, because the user's is unknown. */
 
 import { isSimulated } from "../../harness/record/beds.ts";
-import type { Curve, Decision, Findings, FlushEnd, Interval } from "./curves.ts";
+import type { Curve, Findings, FlushEnd, Interval } from "./curves.ts";
 import { type Sweep, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 
@@ -17,11 +17,6 @@ export function needsFlushTime({ curves, recovery }: Findings): boolean {
     const [fast, slow] = byFlush;
     return fast.outcome !== slow.outcome || fast.limit?.rttMs !== slow.limit?.rttMs;
   });
-}
-
-/** The answer, or its condition if only an assumption leaves it open. */
-export function conditionOf({ answer, condition }: Decision): string {
-  return condition ?? answer;
 }
 
 /** The curves that this one combines: of two flush times, or of two placements. Or else itself. */

@@ -6,47 +6,34 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { chart } from "../html/chart.ts";
 import { page } from "../html/page.ts";
-import { cards, command, header, note, section, table } from "../html/parts.ts";
+import { badge, cards, command, header, note, section, table } from "../html/parts.ts";
 import { type Content, type Html, html } from "../html/template.ts";
-import type { Fact } from "../model/fact.ts";
-import {
-  describeAsGiven,
-  describeDistance,
-  describeFit,
-  describeLimitDistance,
-  describeSetup,
-  endsUndecided,
-  isUndecided,
-} from "./answer.ts";
+import { describeAsGiven, describeFit, describeSetup } from "./answer.ts";
 import { assumptionsOf, describeAssumption } from "./assumptions.ts";
 import { hasLine, PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { type ColumnGroup, columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
-import { partsTableOf } from "./cost.ts";
-import type { Curve, Findings, Point } from "./curves.ts";
-import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
+import { describeCost, partsTableOf } from "./cost.ts";
+import type { Curve, Findings, Point, Row } from "./curves.ts";
+import { answerOf, byLevel, explanationOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
 import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
-import { endsOf, FIO_COMMAND, needsFlushTime, tabledCurvesOf } from "./flush-range.ts";
+import { FIO_COMMAND, needsFlushTime, tabledCurvesOf } from "./flush-range.ts";
 import { lagPanels } from "./lag-chart.ts";
-import { describeAfterFailover, describeBothLimits, failoverTableOf } from "./placements.ts";
 import { describeGoals, describeLoad, describeNeeds } from "./question.ts";
-import {
-  describeLagMethod,
-  describeRecovery,
-  headlineOfRecovery,
-  recoveryFactsOf,
-} from "./recovery.ts";
+import { describeLagMethod, describeRecovery, recoveryFactsOf } from "./recovery.ts";
 import { siteLossOf } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
-import { loadAnswersOf, summaryFactsOf, TONES } from "./summary.ts";
-import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
+import { summaryFactsOf } from "./summary.ts";
+import { type Assumption, askedRtt, asksForLimit, type Sweep } from "./sweep.ts";
+import { answerTableOf, leadingRowsOf } from "./table.ts";
 import { describeTime } from "./units.ts";
-import { splitWarnings } from "./warnings.ts";
+import { firstWarnings } from "./warnings.ts";
 
 function questionOf({ sweep }: Findings): string {
   const asked = askedRtt(sweep);
   const goals = describeGoals(sweep.objectives);
-  const given = sweep.isImpaired === true ? ` With ${sweep.conditions.join(", ")}.` : "";
+  const isGiven = sweep.isImpaired === true || Boolean(sweep.wan?.bytesPerSecond);
+  const given = isGiven ? ` With ${sweep.conditions.join(", ")}.` : "";
   const link = sweep.understood === undefined ? given : ` ${sweep.understood}`;
   const asks =
     describeLoad(sweep) || (sweep.request === undefined ? "" : `A request is: ${sweep.request}.`);
@@ -59,17 +46,8 @@ function questionOf({ sweep }: Findings): string {
 }
 
 /** Names the application, the test bed and the date. */
-function originOf({
-  system,
-  guest,
-  conditions,
-  bed,
-  startedAt,
-  isDatabase,
-  basis,
-  levels,
-  application: stack,
-}: Sweep): string {
+function originOf(sweep: Sweep): string {
+  const { system, guest, conditions, bed, startedAt, isDatabase, basis, levels } = sweep;
   const named = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
   const inVm = isDatabase === true ? "a model of an ordinary database with one log" : named;
   const application =
@@ -77,7 +55,7 @@ function originOf({
   const date = startedAt === null ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
   if (levels.length === 0) return `An asynchronous copy at a recovery site. Calculated${date}.`;
   if (basis?.load?.isBytesOnly === true) return `A disk on the mirrored pair. Calculated${date}.`;
-  return `${stack === undefined ? "Application" : "Protected"}: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
+  return `${sweep.application === undefined ? "Application" : "Protected"}: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
 }
 
 function notMeasured(sweep: Sweep): readonly string[] {
@@ -124,6 +102,7 @@ function notMeasured(sweep: Sweep): readonly string[] {
   ];
 }
 
+const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
 const TITLE = "How far apart can the sites be?";
 const THEME: Palette = {
   2: "var(--blue)",
@@ -140,32 +119,32 @@ const WARNINGS_MAX = 4;
 export function renderLimitsPage(findings: Findings): string {
   const { sweep, curves } = findings;
   const isDirect = askedRtt(sweep) !== null || curves.length === 0;
-  const needs = describeNeeds(findings);
-  const afterFailover = describeAfterFailover(findings);
+  const rows = leadingRowsOf(findings);
+  const costs = byLevel(findings, (curve) => describeCost(curve, sweep));
+  const paragraphs = [...explanationOf(findings), ...costs, describeNeeds(findings)].filter(
+    Boolean,
+  );
   const loss = siteLossOf(findings);
-  const { shown: warnings, hidden } = warningsOnSheet(findings);
+  const { shown: warnings, hidden } = firstWarnings(
+    findings,
+    WARNINGS_MAX,
+    'See "All measurements"',
+  );
   const answers = summaryFactsOf(findings);
   const [partsHead, ...parts] = partsTableOf(findings);
   const partsTable = partsHead !== undefined && html`<section>${table(partsHead, parts)}</section>`;
-  const loads = loadAnswersOf(findings).map(({ label, value, detail }) => ({
-    name: label,
-    value: `${value} ${detail}`,
-    isDefault: false,
-  }));
   const sheet = [
     header(
       isDirect ? headingOf(findings) : TITLE,
       html`${questionOf(findings)}<br>${originOf(sweep)}`,
     ),
-    !isDirect && html`<p>${answerOf(findings)}</p>`,
+    rows.length > 0 && answersOf(rows, findings),
+    asksForLimit(sweep) && html`<p class="limit">${answerOf(findings)}</p>`,
+    paragraphs.map((text) => html`<p class="reason">${text}</p>`),
     findings.recovery?.decision && recoveryOf(findings),
     answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
-    curves.length > 0 && cards(levelCardsOf(findings)),
     needsFlushTime(findings) && command("Run on your disks, for --flush fio.txt", FIO_COMMAND),
-    afterFailover !== "" && html`<p>${afterFailover}</p>`,
-    needs !== "" && html`<p>${needs}</p>`,
     !findings.recovery?.decision && sweep.recording !== undefined && recoveryOf(findings),
-    loads.length > 0 && html`<p class="assumptions">${loads.map(assumption)}</p>`,
     warnings.length > 0 && list(warnings, "callout unknown"),
     html`<div class="beside">${partsTable}${sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate)}</div>`,
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
@@ -180,34 +159,23 @@ export function renderLimitsPage(findings: Findings): string {
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
 }
 
-function warningsOnSheet(findings: Findings): Record<"shown" | "hidden", readonly string[]> {
-  const { own, elsewhere } = splitWarnings(findings);
-  const hidden = [...own.slice(WARNINGS_MAX), ...elsewhere];
-  const subject = own.length > WARNINGS_MAX ? "More warnings" : "Warnings about other distances";
-  const more = `${subject}: ${hidden.length}, below under "All measurements".`;
-  return { shown: [...own.slice(0, WARNINGS_MAX), ...(hidden.length > 0 ? [more] : [])], hidden };
+function answersOf(rows: readonly Row[], findings: Findings): Html {
+  const { head, cells, note: legend } = answerTableOf(rows, findings);
+  const toned = rows.map(({ answer }, index) => {
+    const own = cells[index] ?? [];
+    return [...own.slice(0, -1), badge(TONES[answer], own.at(-1))];
+  });
+  return html`<section class="rows">${table(head, toned)}${note(legend)}</section>`;
 }
 
 function recoveryOf(findings: Findings): Content {
   const { recovery } = findings;
   if (recovery === undefined) return null;
-  const answer = recovery.decision?.answer;
-  const verdict =
-    answer === undefined
-      ? []
-      : [
-          {
-            label: "Recovery site",
-            value: answer,
-            tone: TONES[answer],
-            detail: describeRecovery(findings),
-          },
-        ];
   const charts = lagPanels(findings, THEME, CHART.overTimeHeight).map(({ title, plot }) =>
     chart(title, () => plot),
   );
   return [
-    verdict.length > 0 && cards(verdict),
+    recovery.decision && html`<p class="reason">${describeRecovery(findings)}</p>`,
     cards(recoveryFactsOf(findings)),
     charts.length > 0 &&
       section("Load and lag over time", charts, note(describeLagMethod(findings))),
@@ -216,13 +184,9 @@ function recoveryOf(findings: Findings): Content {
 
 /** The answer alone would blame the distance for every no. */
 function headingOf(findings: Findings): string {
-  const [cause, other] = new Set(
-    [...findings.curves, ...(findings.recovery?.decision ? [findings.recovery] : [])].map(
-      ({ decision }) => decision?.cause ?? "",
-    ),
-  );
-  const answer = headlineOfRecovery(findings) ?? answerOf(findings);
-  return answer + (cause && other === undefined ? `, because of ${cause}` : "");
+  const rows = findings.table.filter(({ isAsked }) => isAsked);
+  const [cause, other] = new Set(rows.map((row) => row.cause ?? ""));
+  return answerOf(findings) + (cause && other === undefined ? `, because of ${cause}` : "");
 }
 
 /** Takes the place of the chart, which would have a single distance. */
@@ -260,6 +224,7 @@ function chartOf(findings: Findings): Content {
 function detailsOf(findings: Findings): Content {
   const { sweep, curves, dr } = findings;
   return [
+    findings.table.some(({ isAsked }) => !isAsked) && answersOf(findings.table, findings),
     curves.map((curve) => tablesOfLevel(curve, sweep)),
     dr.length > 0 &&
       section(
@@ -278,18 +243,14 @@ function detailsOf(findings: Findings): Content {
 }
 
 function tablesOfLevel(curve: Curve, sweep: Sweep): Content {
-  const [head, ...rows] = failoverTableOf(curve, sweep);
-  return [
-    head && section(`${subjectOf(curve.level, sweep)} after a failover`, table(head, rows)),
-    tabledCurvesOf(curve, sweep).map(({ title, own }) =>
-      section(
-        title,
-        note(describeFit(own)),
-        tableOf(columnsOf(sweep), own.points),
-        tableOf(lossColumnsOf(sweep), own.points),
-      ),
+  return tabledCurvesOf(curve, sweep).map(({ title, own }) =>
+    section(
+      title,
+      note(describeFit(own)),
+      tableOf(columnsOf(sweep), own.points),
+      tableOf(lossColumnsOf(sweep), own.points),
     ),
-  ];
+  );
 }
 
 function tableOf(groups: readonly ColumnGroup[], points: readonly Point[]): Html {
@@ -300,42 +261,4 @@ function tableOf(groups: readonly ColumnGroup[], points: readonly Point[]): Html
     columns.map(({ head }) => head),
     nearestFirst(points).map((point) => columns.map(({ cell }) => cell(point))),
   );
-}
-
-/** Levels with the same answer and figures share a card. */
-function levelCardsOf(findings: Findings): readonly Fact[] {
-  const all = findings.curves.map((curve) => cardOf(curve, findings));
-  const [first] = all;
-  const isShared = all.every(
-    ({ value, detail }) => value === first?.value && detail === first.detail,
-  );
-  if (first === undefined || !isShared) return all;
-  return [{ ...first, label: all.map(({ label }) => label).join(", ") }];
-}
-
-function cardOf(curve: Curve, findings: Findings): Fact {
-  const { sweep } = findings;
-  const label = subjectOf(curve.level, sweep);
-  const detail = reasonOf(curve, findings);
-  if (askedRtt(sweep) !== null)
-    return { label, value: answerAt(curve), tone: TONES[answerAt(curve)], detail };
-  const limits = endsOf(curve).map((end) => limitOf(end, sweep));
-  const afterMs = curve.afterFailover?.limitRttMs ?? null;
-  if (afterMs !== null && describeBothLimits(curve, sweep) !== "") {
-    const value = afterMs === 0 ? "not met" : describeLimitDistance(afterMs, sweep);
-    return { label: `${label} limit after a failover`, value, detail };
-  }
-  return { label: `${label} limit`, value: [...new Set(limits.toReversed())].join(" to "), detail };
-}
-
-function limitOf(curve: Curve, sweep: Sweep): string {
-  const { outcome, limit, range } = curve;
-  const distance = describeDistance(range?.to ?? 0, sweep);
-  const values = {
-    within: describeLimitDistance(limit?.rttMs ?? 0, sweep),
-    beyond: endsUndecided(curve) ? `undecided at ${distance}` : `over ${distance}`,
-    below: isUndecided(curve) ? "undecided" : "not met",
-    unknown: "unknown",
-  };
-  return values[outcome];
 }

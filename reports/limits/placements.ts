@@ -3,91 +3,42 @@
  * and the database runs at the other.
  */
 
-import { counted } from "../model/format.ts";
-import { describeAsGiven, describeAtMost, distanceOfRtt } from "./answer.ts";
+import { describeAsGiven, describeAtMost } from "./answer.ts";
 import type { Answer, Curve, Estimate, Findings, Interval, Placement } from "./curves.ts";
 import { describeAcross, describeSpan } from "./flush-range.ts";
-import { nameOf } from "./objective.ts";
-import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
+import { type Metric, nameOf } from "./objective.ts";
+import { askedRtt, type Sweep } from "./sweep.ts";
 import { describeLatency } from "./units.ts";
 
-const VERDICTS = {
-  yes: "meets the objective",
-  no: "misses the objective",
-  undecided: "may miss the objective",
-} as const;
-
-/** For a stored answer that leaves out a failover. */
-const SCOPE = "The answer is for the application beside its database. ";
-
 /** Whether requests were asked about, and their time after a failover is not known. */
-export function lacksFailover({ curves, sweep, objectives }: Findings): boolean {
+export function lacksFailover(
+  { cost, afterFailover }: Curve,
+  { sweep, objectives }: Pick<Findings, "sweep" | "objectives">,
+): boolean {
   const isAsked = objectives.some(({ metric }) => ["request", "throughput"].includes(metric.kind));
-  const isTimed = sweep.request !== undefined && curves.some(({ cost }) => cost);
-  return isAsked && isTimed && curves.every(({ afterFailover }) => afterFailover === undefined);
+  return isAsked && sweep.request !== undefined && cost !== undefined && !afterFailover;
 }
 
-/** Such as "307 km after a failover, and 415 km before one". Empty unless they differ. */
-export function describeBothLimits(curve: Curve, sweep: Sweep): string {
-  const beforeMs = curve.limitBeforeFailoverRttMs;
-  const afterMs = curve.decision?.holdsUpToRttMs ?? curve.afterFailover?.limitRttMs;
-  if (!beforeMs || afterMs === undefined) return "";
-  const before = describeAtMost(beforeMs, sweep);
-  if (afterMs === null) return `${before} before a failover`;
-  if (afterMs === 0) return `${before} before a failover, and at no distance after one`;
-  const after = describeAtMost(afterMs, sweep);
-  return after === before ? "" : `${after} after a failover, and ${before} before one`;
-}
-
-/** A head, and a row for each distance. Empty unless there are several. */
-export function failoverTableOf(
-  { afterFailover }: Curve,
-  sweep: Sweep,
-): readonly (readonly string[])[] {
-  const rows = (afterFailover?.points ?? []).map(({ rttMs, metric, estimate, answer }) => [
-    distanceOfRtt(rttMs, sweep).toFixed(0),
-    rttMs.toFixed(1),
-    `${nameOf(metric)}: ${describeEstimate(estimate, answer)}`,
-    answer,
-  ]);
-  return rows.length < 2 ? [] : [[sweep.unit, "round trip ms", "estimate", "meets"], ...rows];
-}
-
-/** One paragraph for all levels. Empty without requests, and for an application, which has a table. */
-export function describeAfterFailover(findings: Findings): string {
+/** Empty unless the answer leaves out a failover. */
+export function describeScope(findings: Findings): string {
   const { curves, sweep } = findings;
   if (sweep.application !== undefined) return "";
-  if (lacksFailover(findings))
+  if (curves.some((curve) => lacksFailover(curve, findings)))
     return "Requests after a failover to the other site were not measured.";
-  const each = curves.flatMap((curve) => {
-    const { afterFailover, level } = curve;
-    return afterFailover ? { level, text: describePlacement(afterFailover, curve, sweep) } : [];
-  });
-  const [first] = each;
-  if (first === undefined) return "";
-  const isShared = each.length === curves.length && each.every(({ text }) => text === first.text);
-  const texts = each.map(({ level, text }) => `${subjectOf(level, sweep)}, ${text}`);
-  const scope = sweep.basis?.isFailoverJudged === true ? "" : SCOPE;
-  const from =
-    sweep.request !== undefined ? "from the other site" : "with the slower disk at the standby";
-  const { remedy } = curves.find(({ decision }) => decision?.doubt === "placement")?.decision ?? {};
-  return `${scope}After a failover, ${from}: ${isShared ? first.text : texts.join("; ")}.${remedy ? ` ${remedy}.` : ""}`;
+  const isLeftOut = !sweep.basis?.isFailoverJudged && curves.some((curve) => curve.afterFailover);
+  return isLeftOut ? "The answer is for the application beside its database." : "";
 }
 
-function describePlacement(placement: Placement, { decision }: Curve, sweep: Sweep): string {
-  const { roundTrips, estimate, answer, objective, rttMs, limitRttMs } = placement;
-  const figures = `${describeTrips(roundTrips)}, ${describeEstimate(estimate, answer)}`;
-  if (decision !== null && objective !== "") {
-    // A yes has both limits in its own sentence.
-    const hasLimit = decision.answer === "no" && answer === "no" && limitRttMs;
-    const limit = hasLimit ? `, which holds up to ${describeAtMost(limitRttMs, sweep)}` : "";
-    return `${figures}, ${VERDICTS[answer]}${limit}`;
-  }
-  if (askedRtt(sweep) !== null) return figures;
-  const there = `${figures} at ${describeAsGiven(rttMs, sweep)}`;
-  if (objective === "") return there;
-  if (limitRttMs === null || limitRttMs === 0) return `${there}, ${VERDICTS[answer]}`;
-  return `${there}; meets the objective up to ${describeAtMost(limitRttMs, sweep)}`;
+/** A cell for the table of parts, whose figures are of `metric`. */
+export function describePlacement(of: {
+  afterFailover?: Placement | undefined;
+  metric: Metric;
+}): string {
+  if (of.afterFailover === undefined) return "";
+  const { roundTrips, estimate, answer, metric, objective } = of.afterFailover;
+  const name = nameOf(metric) === nameOf(of.metric) ? "" : `${nameOf(metric)} `;
+  const time = describeEstimate(estimate, objective === "" ? "yes" : answer);
+  return `${name}${time}; trips: ${count(roundTrips)}`;
 }
 
 /** A head and rows, with a column for each placement. Empty unless an application was measured. */
@@ -99,12 +50,6 @@ export function placementsTableOf({ curves, sweep }: Findings): readonly (readon
     cell(besideDatabase),
     cell(afterFailover),
   ];
-  const count = (trips: Interval | null | undefined): string => {
-    if (!trips) return "not counted";
-    return trips.low === trips.high
-      ? `${trips.value}`
-      : `${trips.value} (${trips.low} to ${trips.high})`;
-  };
   const isRange = askedRtt(sweep) === null;
   const hasRead = besideDatabase.readRoundTrips !== undefined;
   const isShared = nameOf(besideDatabase.metric) === nameOf(afterFailover.metric);
@@ -139,7 +84,7 @@ function describeLimit(placement: Placement, afterFailover: Placement, sweep: Sw
   if (isLimitFarther === true && limitRttMs < (afterFailover.limitRttMs ?? 0))
     return "not searched";
   const limit = describeAtMost(limitRttMs, sweep);
-  return isLimitFarther === true ? `${limit.replace(" round trip", "")} or more` : limit;
+  return isLimitFarther === true ? `at least ${limit.replace(" round trip", "")}` : limit;
 }
 
 /** The requests that an application's verdict is about, to start its sentence. Otherwise empty. */
@@ -151,10 +96,9 @@ export function describeSeries({ series, besideDatabase }: Curve): string {
     : `for ${series.request}s ${where}, `;
 }
 
-function describeTrips(trips: Interval | null): string {
-  if (trips === null) return "uncounted round trips";
-  const { value, low, high } = trips;
-  return low === high ? counted(value, "round trip") : `${low} to ${high} round trips`;
+function count(trips: Interval | null | undefined): string {
+  if (!trips) return "not counted";
+  return `${trips.value}${trips.low === trips.high ? "" : ` (${trips.low} to ${trips.high})`}`;
 }
 
 function describeEstimate(estimate: Estimate | null, answer: Answer): string {

@@ -1,4 +1,4 @@
-/** Puts into words the load that a sweep was asked about, and what a yes needs of the application. */
+/** Puts into words the load that a sweep was asked about, and what a yes takes for granted. */
 
 import type { Findings } from "./curves.ts";
 import { endsOf } from "./flush-range.ts";
@@ -46,19 +46,13 @@ function describeRequests(
 }
 
 /** Empty unless there is a yes for latency or throughput that rests on the test's own writes. */
-export function describeNeeds({
-  sweep: { isDatabase, request, basis },
-  curves,
-  objectives,
-}: Findings): string {
+export function describeNeeds({ sweep, curves, table, objectives }: Findings): string {
+  const { isDatabase, request, basis } = sweep;
   const isTimed = objectives.some(({ metric }) =>
     ["write", "request", "throughput"].includes(metric.kind),
   );
-  const passed = curves.filter(({ decision, points }) =>
-    decision === null
-      ? points.some(({ answer }) => answer === "yes")
-      : decision.answer === "yes" || decision.doubt === "placement",
-  );
+  const hopeful = table.filter((row) => row.isAsked && (row.answer === "yes" || row.condition));
+  const passed = curves.filter(({ level }) => hopeful.some((row) => row.level === level));
   const isWorkload = request !== undefined && (basis?.operations ?? basis?.batch) === undefined;
   if (!isTimed || passed.length === 0 || isWorkload || basis?.load?.commits === 0) return "";
   const [spread] = passed
@@ -68,7 +62,9 @@ export function describeNeeds({
   const rows =
     spread === undefined || spread.rows < 2
       ? []
-      : [`${tenths(spread.commitsPerSecond)} commits/s spread over ${spread.rows}+ rows`];
-  if (isDatabase !== true) return rows.length === 0 ? "" : `A yes needs ${rows.join("")}.`;
-  return `A yes needs ${[...rows, "one flush a commit"].join(", and ")}.`;
+      : [
+          `the ${tenths(spread.commitsPerSecond)} commits/s spread over at least ${spread.rows} rows`,
+        ];
+  const needs = isDatabase === true ? [...rows, "a commit takes one flush"] : rows;
+  return needs.length === 0 ? "" : `The estimate assumes that ${needs.join(", and that ")}.`;
 }

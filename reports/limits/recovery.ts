@@ -3,7 +3,6 @@
 import type { Fact } from "../model/fact.ts";
 import { describeAtMost } from "./answer.ts";
 import type { Decision, Findings, Lag, LinkAlone, Recovery } from "./curves.ts";
-import { conditionOf } from "./flush-range.ts";
 import { describeGaps } from "./load.ts";
 import type { Sweep } from "./sweep.ts";
 import { describeBitRate, describeBytes, describeBytesAtMost, describeLatency } from "./units.ts";
@@ -35,15 +34,6 @@ function describeCeiling({ answer, doubt, estimate }: Decision): string {
     return "";
   const ceiling = describeLatency(estimate.high);
   return ceiling === describeLatency(estimate.value) ? "" : `Its upper bound is ${ceiling}.`;
-}
-
-/** For a question about a recovery site alone, which is about its objective and its link. */
-export function headlineOfRecovery({ recovery, curves, sweep }: Findings): string | undefined {
-  if (!recovery?.decision || curves.length > 0) return undefined;
-  const { objective } = recovery.decision;
-  const bytesPerSecond = sweep.wan?.bytesPerSecond ?? null;
-  const link = bytesPerSecond === null ? "a link without a limit" : describeBitRate(bytesPerSecond);
-  return `${objective} over ${link}: ${conditionOf(recovery.decision)}`;
 }
 
 /** Why the recovery site got its answer. The facts have the figures. Empty without an objective. */

@@ -1,19 +1,18 @@
 /**
  * Builds the summary of a `faultline limits` report for a single distance. Its entries are
- * throughput, latency, bandwidth, disks and time to resync, where the load gives them.
+ * throughput, bandwidth, disks and time to resync, where the load gives them.
  */
 
 import { isSimulated } from "../../harness/record/beds.ts";
+import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { Fact } from "../model/fact.ts";
-import type { Answer, Curve, Findings, Point, Question } from "./curves.ts";
-import { amountOf } from "./direct-answer.ts";
-import { describeAcross, describeSpan, endsOf } from "./flush-range.ts";
-import { nameOf } from "./objective.ts";
+import type { Concurrency, Curve, Findings, Point } from "./curves.ts";
+import { describeSpan, endsOf } from "./flush-range.ts";
 import { describeBoot } from "./site-loss-table.ts";
 import { askedRtt, bedSourceOf, type Sweep, sampleSourceOf, subjectOf } from "./sweep.ts";
+import { amountOf } from "./table.ts";
 import { describeBitRate, describeBytes, describeTime } from "./units.ts";
 
-export const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
 /** The p99 of fdatasync that etcd's hardware guide allows. */
 const ETCD_FLUSH_MS = 10;
 
@@ -35,33 +34,32 @@ export function summaryFactsOf(findings: Findings): readonly Fact[] {
   const { sweep } = findings;
   const asked = askedOf(findings);
   if (asked.length === 0) return [];
-  const questions = new Set(asked.flatMap(({ curve }) => Object.keys(curve.answers ?? {})));
-  // As the only answer, the latency would repeat the level's own.
-  const hasLatency = questions.has("latency") && questions.size > 1;
   return [
-    ...throughputFactsOf(asked, findings),
-    ...(hasLatency ? [fact("Latency", "latency", asked, latencyOf(asked, findings))] : []),
+    ...throughputFactsOf(findings),
     ...capacityFactsOf(asked, sweep),
     ...disksOf(sweep),
     ...failoverFactsOf(sweep),
+    ...loadAnswersOf(findings),
   ];
 }
 
-/** For a short answer: bandwidth and resync if the user's flags ask about them, and the site loss. */
+/** For a short answer: the figures that the user's flags ask about, and the site loss. */
 export function sideAnswersOf(findings: Findings): readonly Fact[] {
+  const { sweep } = findings;
   const asked = askedOf(findings);
   const lost = asked.filter(({ point }) => point.downtimeMs !== null);
+  const writes = eachLevel(lost, sweep, ({ point }) => String(point.lostWrites ?? "not checked"));
   const siteLoss = {
     label: "Site loss",
-    value: eachLevel(lost, ({ point }) => describeTime(point.downtimeMs ?? 0)),
-    detail: `down (${bedSourceOf(findings.sweep)}${describeBoot(findings.sweep)}); writes lost: ${eachLevel(lost, ({ point }) => String(point.lostWrites ?? "not checked"))}.`,
+    value: `down for ${eachLevel(lost, sweep, ({ point }) => describeTime(point.downtimeMs ?? 0))}`,
+    detail: `(${bedSourceOf(sweep)}${describeBoot(sweep)}); writes lost: ${writes}.`,
   };
+  const isSized = sweep.basis?.load?.isSizeAssumed !== true || Boolean(sweep.wan?.bytesPerSecond);
   return [
-    ...throughputFactsOf(asked, findings),
-    ...loadAnswersOf(findings),
-    ...capacityFactsOf(asked, findings.sweep),
+    ...throughputFactsOf(findings),
+    ...capacityFactsOf(asked, sweep, isSized),
     ...(lost.length > 0 ? [siteLoss] : []),
-    ...failoverFactsOf(findings.sweep),
+    ...failoverFactsOf(sweep),
   ];
 }
 
@@ -72,7 +70,7 @@ function failoverFactsOf({ application, measurements: [first] }: Sweep): readonl
 }
 
 /** Clients without a rate send as much as the link lets them, so their bytes cannot size it. */
-function capacityFactsOf(asked: readonly Asked[], sweep: Sweep): readonly Fact[] {
+function capacityFactsOf(asked: readonly Asked[], sweep: Sweep, isWanted = true): readonly Fact[] {
   if (asked.length === 0) return [];
   const hasRate = asked.some(
     ({ curve, point }) =>
@@ -81,99 +79,71 @@ function capacityFactsOf(asked: readonly Asked[], sweep: Sweep): readonly Fact[]
   const hasLimit = asked.some(({ curve }) => (curve.linkUse?.link ?? null) !== null);
   const unchecked = { label: "Bandwidth", value: "not checked", detail: "Add --rate or --load." };
   return [
-    ...(hasRate ? [fact("Bandwidth", "bandwidth", asked, bandwidthOf(asked, sweep))] : []),
+    ...(hasRate && isWanted ? [{ label: "Bandwidth", ...bandwidthOf(asked, sweep) }] : []),
     ...(hasLimit && !hasRate ? [unchecked] : []),
     ...(sweep.dataBytes === undefined
       ? []
-      : [fact("Time to resync", "resync", asked, resyncOf(asked, sweep))]),
+      : [{ label: "Time to resync", ...resyncOf(asked, sweep) }]),
   ];
 }
 
 /** A figure of each level, as a span where it depends on an unknown flush time. */
 function spans(
-  curves: readonly Curve[],
+  { curves, sweep }: Pick<Findings, "curves" | "sweep">,
   figureOf: (end: Curve) => number | null | undefined,
   show: (value: number) => string,
 ): string {
-  const each = curves.map((curve) => endsOf(curve).flatMap((end) => figureOf(end) ?? []));
-  const known = each.filter((values) => values.length > 0);
-  return eachLevel(known, (values) => describeSpan(values, show));
+  const figuresOf = (curve: Curve): number[] => endsOf(curve).flatMap((end) => figureOf(end) ?? []);
+  const known = curves.flatMap((curve) => (figuresOf(curve).length > 0 ? { curve } : []));
+  return eachLevel(known, sweep, ({ curve }) => describeSpan(figuresOf(curve), show));
 }
 
-function throughputFactsOf(asked: readonly Asked[], { curves, sweep }: Findings): readonly Fact[] {
-  const rates = curves.flatMap(({ throughput }) => throughput ?? []);
-  const [rate] = rates;
+function throughputFactsOf(findings: Findings): readonly Fact[] {
+  const { curves, sweep } = findings;
+  const [rate] = curves.flatMap(({ throughput }) => throughput ?? []);
   if (rate === undefined) return [];
   const amount = (value: number): string => amountOf(value, rate);
-  const lost = spans(
-    curves,
-    ({ throughput: own }) => own && Math.max(0, 100 * (1 - own.value / own.withoutDistance)),
-    (percent) => `${percent.toFixed(0)} %`,
-  );
-  const near = spans(curves, ({ throughput }) => throughput?.withoutDistance, amount);
-  const time = spans(curves, ({ throughput }) => throughput?.requestMs, describeTime);
+  const near = spans(findings, ({ throughput }) => throughput?.withoutDistance, amount);
+  const time = spans(findings, ({ throughput }) => throughput?.requestMs, describeTime);
   const isInTable = curves.every(({ cost }) => cost?.clients !== undefined);
   const waits = isInTable
     ? ""
-    : ` These clients wait ${time} on average; the latency objective is for ${sweep.basis?.load?.rate === undefined ? "one client" : "--rate"}.`;
-  const value = spans(curves, ({ throughput }) => throughput?.value, amount);
-  const detail = `is ${lost} below the ${near} without distance (${sampleSourceOf(sweep)}).${waits}`;
-  return [fact("Throughput", "throughput", asked, { value, detail })];
+    : ` On average these clients wait ${time}; the latency objective is for ${sweep.basis?.load?.rate === undefined ? "one client" : "--rate"}.`;
+  const value = spans(findings, ({ throughput }) => throughput?.value, amount);
+  const when = curves.some(({ afterFailover }) => afterFailover) ? ", before a failover" : "";
+  const detail = `(${sampleSourceOf(sweep)}${when}). Without distance: ${near}.${waits}`;
+  return [{ label: "Throughput", value, detail }];
 }
 
 /** The requests in flight at `--rate`, and the ceiling of one row. */
-export function loadAnswersOf({ curves, sweep }: Findings): readonly Fact[] {
+function loadAnswersOf(findings: Findings): readonly Fact[] {
+  const { sweep } = findings;
   const count = (value: number): string =>
     value < 10 ? String(Number(value.toPrecision(2))) : value.toFixed(0);
-  const source = sampleSourceOf(sweep);
-
+  const of = (name: Exclude<keyof Concurrency, "spread">, show = count): string =>
+    spans(findings, ({ concurrency }) => concurrency?.[name], show);
+  // Clients that never pause are all in flight.
+  const hasRate = sweep.measurements.some((point) => (point.model ?? point).openLoop);
+  const near = `(${sampleSourceOf(sweep)} mean). Without distance: ${of("inFlightWithoutDistance")}.`;
+  const hotRow = of("hotRowPerSecond", (rate) => `${count(rate)}/s`);
   const facts = [
-    {
-      label: "In flight",
-      // Clients that never pause are all in flight.
-      value: sweep.measurements.some((point) => (point.model ?? point).openLoop)
-        ? spans(curves, ({ concurrency }) => concurrency?.inFlight, count)
-        : "",
-      detail: `on average; ${spans(curves, ({ concurrency }) => concurrency?.inFlightWithoutDistance, count)} without distance (${source}).`,
-    },
-    {
-      label: "One hot row",
-      value: spans(curves, ({ concurrency }) => concurrency?.hotRowPerSecond, count),
-      detail: "updates a second at most, under this load (estimated).",
-    },
+    { label: "Requests in flight", value: hasRate ? of("inFlight") : "", detail: near },
+    { label: "One hot row", value: hotRow, detail: "(its most updates, estimated)." },
   ];
   return facts.filter(({ value }) => value !== "");
 }
 
 type Text = Pick<Fact, "value" | "detail">;
 
-function fact(label: string, question: Question, asked: readonly Asked[], text: Text): Fact {
-  const answers = asked.map(({ curve }) => curve.answers?.[question]);
-  const order: readonly Answer[] = ["no", "undecided", "yes"];
-  const worst = order.find((answer) => answers.includes(answer));
-  if (worst === undefined) return { label, ...text };
-  const verdict = [...new Set(answers.map((answer) => answer ?? "undecided"))].join(", ");
-  return { label: `${label}: ${verdict}`, ...text, tone: TONES[worst] };
-}
-
-/** Joins the distinct figures of the levels, in the same order as their answers. */
-function eachLevel<Level>(asked: readonly Level[], figureOf: (level: Level) => string): string {
-  return [...new Set(asked.map(figureOf))].join(", ");
-}
-
-function latencyOf(asked: readonly Asked[], { sweep, objectives }: Findings): Text {
-  const metric =
-    asked[0]?.curve.cost?.metric ??
-    objectives.find((objective) => "percentile" in objective.metric)?.metric;
-  if (metric === undefined) return { value: "no objective", detail: "" };
-  const name = nameOf(metric);
-  const value = eachLevel(asked, ({ curve: { cost }, point }) => {
-    if (cost?.isSaturated === true) return "unbounded";
-    const estimate = cost && nameOf(cost.metric) === name ? cost.totalMs : point.estimates[name];
-    return estimate ? describeAcross(estimate, describeTime) : "unknown";
-  });
-  const levels = asked.map(({ curve }) => subjectOf(curve.level, sweep)).join(", ");
-  return { value, detail: `${sweep.basis === undefined ? "" : "estimated "}${name} (${levels}).` };
+/** One figure if the levels have the same, and otherwise each with its level. */
+function eachLevel<Level extends Pick<Asked, "curve">>(
+  levels: readonly Level[],
+  sweep: Sweep,
+  figureOf: (level: Level) => string,
+): string {
+  const [only = "", other] = new Set(levels.map(figureOf));
+  if (other === undefined) return only;
+  return levels.map((own) => `${figureOf(own)} at ${subjectOf(own.curve.level, sweep)}`).join(", ");
 }
 
 function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
@@ -183,9 +153,7 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   const { link, share } = first.curve.linkUse;
   const rateOf = (use: { readonly needed: number } | undefined): string =>
     use === undefined ? "not measured" : describeBitRate(use.needed);
-  const value = eachLevel(counted, ({ curve }) => rateOf(curve.linkUse));
-  const isEach = value.includes(",") || counted.length < asked.length;
-  const levels = counted.map(({ curve }) => subjectOf(curve.level, sweep)).join(" and ");
+  const value = eachLevel(counted, sweep, ({ curve }) => rateOf(curve.linkUse));
   const load = sweep.basis?.load;
   const hasBoth =
     first.point.isLightened !== true &&
@@ -193,9 +161,9 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
     !isSimulated(sweep.bed) &&
     first.point.bandwidth;
   const real = hasBoth
-    ? ` (simulated; measured here: ${eachLevel(counted, ({ point }) => rateOf(point.bandwidth))})`
+    ? ` (simulated; measured here: ${eachLevel(counted, sweep, ({ point }) => rateOf(point.bandwidth))})`
     : ` (${sampleSourceOf(sweep)})`;
-  const by = isEach ? ` at ${levels}` : "";
+  const by = counted.length < asked.length ? ` at ${subjectOf(first.curve.level, sweep)}` : "";
   const needed =
     load?.bytes === undefined
       ? `needed${by}${describeBytesCounted(sweep)}${real}`
@@ -209,6 +177,7 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
     return { value, detail: `${has}. Give --value-bytes or --load to check it.` };
   const shares = eachLevel(
     counted,
+    sweep,
     ({ curve }) => `${(100 * (curve.linkUse?.share ?? 0)).toFixed(0)} %`,
   );
   return { value, detail: `${has} (${shares} used).` };
@@ -219,7 +188,8 @@ function describeBytesCounted({ isDatabase, basis }: Sweep): string {
     basis?.load?.isSizeAssumed === true
       ? ` at an assumed ${basis.load.valueBytes} bytes a write`
       : "";
-  return (isDatabase === true ? " for the log only" : "") + size;
+  const log = ` for the log only, which is mirrored in whole blocks of ${BLOCK_SIZE / 1_024} KiB${size && ","}`;
+  return (isDatabase === true ? log : "") + size;
 }
 
 /** Empty for assumed disks, which the assumptions name. */
@@ -254,10 +224,8 @@ function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
       : `; the objective needs ${describeBitRate(resyncNeeds)} to spare`;
   const caution = isUnlimited ? ` That is on a link without a limit (--bandwidth)${needs}.` : "";
   const { catchUpMs } = times;
-  const timed = asked
-    .filter(({ curve }) => curve.resync)
-    .map(({ curve }) => curve)
-    .slice(0, 1);
+  const curves = asked.flatMap(({ curve }) => (curve.resync ? curve : [])).slice(0, 1);
+  const timed = { curves, sweep };
   const rate = spans(timed, ({ resync }) => resync?.bytesPerSecond, describeBytes);
   const catchUp =
     catchUpMs === null

@@ -347,6 +347,13 @@ export function askedRtt({ rttsMs: [only, other] }: Sweep): number | null {
   return other === undefined ? (only ?? null) : null;
 }
 
+/** Whether a search has added distances to a range. Its question is then the limit alone. */
+export function asksForLimit(sweep: Sweep): boolean {
+  const isAdded = ({ setRttMs, isTriedLimit }: Measurement): boolean =>
+    isTriedLimit !== true && !sweep.rttsMs.includes(setRttMs);
+  return askedRtt(sweep) === null && allMeasurementsOf(sweep).some(isAdded);
+}
+
 /** By how much site a's median flush is the slower one. */
 export function flushGapMs({ flushes: [a, b] = [] }: Sweep): number {
   return a === undefined || b === undefined ? 0 : Math.max(0, a.p50Ms - b.p50Ms);

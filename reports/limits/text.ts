@@ -10,27 +10,38 @@ import { aligned, heightOf, painter, type Screen, wrap } from "../support/screen
 import { describeFit, describeSetup } from "./answer.ts";
 import { assumptionsOf, describeAssumption, describeDefaults } from "./assumptions.ts";
 import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
-import { budgetRowsOf, describeCost, partsTableOf } from "./cost.ts";
-import type { Curve, Findings, Point } from "./curves.ts";
-import { answerOf, describeCause, verdictOf } from "./direct-answer.ts";
+import { describeCost, partsTableOf } from "./cost.ts";
+import type { Curve, Findings, Point, Row } from "./curves.ts";
+import { answerOf, byLevel, explanationOf } from "./direct-answer.ts";
 import { DR_TITLE, describeTradeOff, drColumnsOf, drLegendOf } from "./dr-curve.ts";
 import { endsOf, FIO_COMMAND, needsFlushTime, tabledCurvesOf } from "./flush-range.ts";
-import { describeAfterFailover, failoverTableOf } from "./placements.ts";
 import { describeLoad, describeNeeds } from "./question.ts";
 import { describeLagMethod, describeRecovery, recoveryFactsOf } from "./recovery.ts";
 import { describeBoot } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
-import { loadAnswersOf, sideAnswersOf, summaryFactsOf } from "./summary.ts";
-import { bedSourceOf, subjectOf } from "./sweep.ts";
-import { splitWarnings, warningsOf } from "./warnings.ts";
+import { sideAnswersOf, summaryFactsOf } from "./summary.ts";
+import { askedRtt, bedSourceOf } from "./sweep.ts";
+import { answerTableOf, leadingRowsOf } from "./table.ts";
+import { firstWarnings, warningsOf } from "./warnings.ts";
 
 const TEXT_WIDTH_MIN = 20;
 /** The command within 80 columns, in a form that a shell still takes. */
 const FIO_LINES = `${FIO_COMMAND.replace(" --name", " \\\n  --name")}  # on those disks; then add --flush fio.txt`;
 
-/** The first line, which is printed as soon as it is known. */
+/** The headline, or the table of several answers. It is printed as soon as it is known. */
 export function renderAnswer(findings: Findings, screen: Screen): string {
+  const rows = leadingRowsOf(findings);
+  if (rows.length > 0) return `${answersOf(rows, findings, screen)}\n\n`;
   return `${painter(screen)("bold", wrap(plainText(answerOf(findings)), screen.width).join("\n"))}\n`;
+}
+
+/** The last column wraps beside the others. */
+function answersOf(rows: readonly Row[], findings: Findings, screen: Screen): string {
+  const { head, cells, note } = answerTableOf(rows, findings);
+  const all = [head, ...cells];
+  const labels = aligned(all.map((row) => row.slice(0, -1)));
+  const answers = all.map((row, index) => [labels[index] ?? "", row.at(-1) ?? ""] as const);
+  return [labelled(answers, screen), ...wrap(plainText(note), screen.width)].join("\n");
 }
 
 /** A terminal's 24 lines. */
@@ -43,104 +54,55 @@ interface Layout {
 }
 
 /** All that follows the answer. Unless it is verbose, details give way until it fits one screen. */
-export function renderLimits(
-  findings: Findings,
-  screen: Screen,
-  { isVerbose, footer }: Layout,
-): string {
-  const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
-
-  const verdicts = leadOf(findings)
-    .map((text) => `${paragraph(text)}\n`)
-    .join("");
-  const costs = byLevel(findings, (curve) => describeCost(curve, findings.sweep))
-    .map((text) => `${paragraph(text)}\n`)
-    .join("");
-  const rows = partsTableOf(findings);
-  const compose = (sentences: string, blocks: readonly string[], gap: string): string =>
-    verdicts +
-    sentences +
-    blocks
+export function renderLimits(findings: Findings, screen: Screen, layout: Layout): string {
+  const { sweep, recovery } = findings;
+  const paragraphs = (texts: readonly string[]): string =>
+    texts.flatMap((text) => (text === "" ? [] : wrap(plainText(text), screen.width))).join("\n");
+  const lead = [describeLoad(sweep), describeRecovery(findings), describeNeeds(findings)];
+  const compose = (blocks: readonly string[], gap: string): string =>
+    [paragraphs([...explanationOf(findings), ...lead]), ...blocks]
+      .concat(needsFlushTime(findings) ? FIO_LINES : [], layout.footer)
       .filter((block) => block !== "")
-      .map((block) => `${gap}${block}\n`)
-      .join("") +
-    (needsFlushTime(findings) ? `${gap}${FIO_LINES}\n${gap}` : "") +
-    footer;
-  if (isVerbose) return compose(costs, [partsOf(rows), ...detailsOf(findings, screen)], "\n");
-  const { own, elsewhere } = splitWarnings(findings);
-  const aside = `Warnings about other distances: ${elsewhere.length}. See the page, or add --verbose.`;
-  const warnings = elsewhere.length === 0 ? own : [...own, aside];
-  const facts = [...recoveryFactsOf(findings), ...sideAnswersOf(findings)];
-  const ofLoad = loadAnswersOf(findings);
+      .join(`\n${gap}`);
+  const costs = paragraphs(byLevel(findings, (curve) => describeCost(curve, sweep)));
+  const parts = aligned(partsTableOf(findings)).join("\n");
+  if (layout.isVerbose) return compose([costs, parts, ...detailsOf(findings, screen)], "\n");
+  // Some questions get a recovery site unasked, for the page's comparison.
+  const hasCopy = Boolean(recovery?.decision) || sweep.conditions.includes("--with-dr");
+  // The parts are those of one distance, and would explain only that row of a list.
+  const isList = askedRtt(sweep) === null && leadingRowsOf(findings).length > 0;
+  const warnings = (most: number): string => {
+    const { shown } = firstWarnings(findings, most, "See the page, or add --verbose");
+    return shown.length === 0 ? "" : painter(screen)("yellow", paragraphs(shown));
+  };
   let shown = {
-    gap: "\n",
-    warnings: warnings.length,
-    tradeOff: paragraph(describeLagMethod(findings) || describeTradeOff(findings)),
-    defaults: Infinity,
-    costs,
-    rows,
-    facts,
+    costs: isList ? "" : costs,
+    parts: isList && sweep.application === undefined ? "" : parts,
+    facts: factsOf(
+      [...(hasCopy ? recoveryFactsOf(findings) : []), ...sideAnswersOf(findings)],
+      screen,
+    ),
+    method: hasCopy ? paragraphs([describeLagMethod(findings) || describeTradeOff(findings)]) : "",
+    defaults: paragraphs([describeDefaults(sweep)]),
+    warnings: warnings(Infinity),
   };
-  const render = (): string => {
-    const isCut = shown.warnings < warnings.length;
-    const hidden = isCut ? own.length + elsewhere.length - shown.warnings : 0;
-    const more =
-      hidden === 0 ? [] : [`Warnings not shown: ${hidden}. See the page, or add --verbose.`];
-    const yellow = [...warnings.slice(0, shown.warnings), ...more].map((warning) =>
-      painter(screen)("yellow", paragraph(warning)),
-    );
-    const notes = [paragraph(describeDefaults(findings.sweep, shown.defaults)), ...yellow]
-      .join("\n")
-      .trim();
-    return compose(
-      shown.costs,
-      [partsOf(shown.rows), factsOf(shown.facts, screen), shown.tradeOff, notes],
-      shown.gap,
-    );
+  const fits = (text: string): boolean => {
+    const all = stripVTControlCharacters(renderAnswer(findings, screen) + text);
+    return heightOf(all.trimEnd().split("\n"), screen.width) <= SCREEN_LINES;
   };
-  const cuts: readonly Partial<typeof shown>[] = [
-    { gap: "" },
-    ...warnings.map((_, index) => ({ warnings: warnings.length - 1 - index })),
-    { tradeOff: "" },
-    { defaults: 2 },
-    { costs: "", rows: [...rows, ...budgetRowsOf(findings)] },
-    { defaults: 1 },
-    { facts: facts.filter(({ label }) => !ofLoad.some((fact) => fact.label === label)) },
-    { rows: [], facts },
-    ...facts.map((_, index) => ({ facts: facts.slice(0, -1 - index) })),
+  const spaced = compose(Object.values(shown), "\n");
+  if (fits(spaced)) return spaced;
+  const cuts = [
+    { warnings: warnings(1) },
+    { method: "" },
+    { parts: "" },
+    { costs: "" },
+    { defaults: "" },
   ];
-  const answer = renderAnswer(findings, screen);
-  for (const cut of cuts) {
-    const lines = stripVTControlCharacters(answer + render())
-      .trimEnd()
-      .split("\n");
-    if (heightOf(lines, screen.width) > SCREEN_LINES) shown = { ...shown, ...cut };
-  }
-  return render();
+  for (const cut of [...cuts, { warnings: warnings(0) }])
+    if (!fits(compose(Object.values(shown), ""))) shown = { ...shown, ...cut };
+  return compose(Object.values(shown), "");
 }
-
-/** The paragraphs that never give way: the load, each verdict, and what a yes needs. */
-function leadOf(findings: Findings): readonly string[] {
-  return [
-    describeLoad(findings.sweep),
-    ...byLevel(findings, (curve) => verdictOf(curve, findings)),
-    ...byLevel(findings, describeCause),
-    describeAfterFailover(findings),
-    describeRecovery(findings),
-    describeNeeds(findings),
-  ].filter(Boolean);
-}
-
-/** One paragraph if all levels have the same, and otherwise one for each. */
-function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string): readonly string[] {
-  const [only = "", other] = new Set(curves.map(textOf));
-  if (other === undefined) return only === "" ? [] : [only.charAt(0).toUpperCase() + only.slice(1)];
-  return curves.flatMap((curve) =>
-    textOf(curve) === "" ? [] : `${subjectOf(curve.level, sweep)}: ${textOf(curve)}`,
-  );
-}
-
-const partsOf = (parts: readonly (readonly string[])[]): string => aligned(parts).join("\n");
 
 function factsOf(facts: readonly Fact[], screen: Screen): string {
   return labelled(
@@ -153,10 +115,7 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
   return [
-    factsOf(
-      [...recoveryFactsOf(findings), ...summaryFactsOf(findings), ...loadAnswersOf(findings)],
-      screen,
-    ),
+    factsOf([...recoveryFactsOf(findings), ...summaryFactsOf(findings)], screen),
     paragraph(describeLagMethod(findings)),
     paragraph(findings.sweep.understood ?? ""),
     findings.sweep.sites === undefined
@@ -175,7 +134,12 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
       ]),
       screen,
     )}`,
-    ...findings.curves.flatMap((curve) => tablesOfLevel(curve, findings, screen)),
+    findings.table.every(({ isAsked }) => isAsked)
+      ? ""
+      : `All distances\n${answersOf(findings.table, findings, screen)}`,
+    ...findings.curves
+      .flatMap((curve) => tabledCurvesOf(curve, findings.sweep))
+      .flatMap(({ title, own }) => tablesOf(plainText(title), own, findings, screen)),
     ...(findings.dr.length === 0
       ? []
       : [
@@ -202,18 +166,6 @@ function labelled(rows: readonly (readonly [string, string])[], screen: Screen):
     ),
   );
   return lines.join("\n");
-}
-
-function tablesOfLevel(curve: Curve, findings: Findings, screen: Screen): readonly string[] {
-  const { sweep } = findings;
-  const afterFailover = partsOf(failoverTableOf(curve, sweep));
-  return [
-    afterFailover &&
-      `${plainText(subjectOf(curve.level, sweep))} after a failover\n${afterFailover}`,
-    ...tabledCurvesOf(curve, sweep).flatMap(({ title, own }) =>
-      tablesOf(plainText(title), own, findings, screen),
-    ),
-  ];
 }
 
 function tablesOf(

@@ -10,10 +10,6 @@ import { endsOf } from "./flush-range.ts";
 import { describeInterruptions } from "./link-history.ts";
 import { allMeasurementsOf, askedRtt, FAILED_REQUEST_MS, subjectOf } from "./sweep.ts";
 
-const OPTIMISTIC =
-  "Distance alone is optimistic: real links can take twice the estimated round trip. " +
-  "Measure yours with ping, and pass the output to --ping.";
-
 const UNCOUNTED =
   "This sweep has no count of round trips, so its answer holds only for the bed that ran it. " +
   "Measure again for an estimate that holds elsewhere.";
@@ -56,30 +52,21 @@ export function warningsOf(
     ...(sweep.measurements.some(({ isLightened }) => isLightened) ? [LIGHTENED] : []),
     ...ofLinks(findings),
     ...(sweep.cautions ?? []),
-    ...(sweep.given === "distance" && mayLoseYes(findings) ? [OPTIMISTIC] : []),
   ];
 }
 
-/** Sets apart the warnings that concern only other distances than the one that was asked about. */
-export function splitWarnings(
-  findings: Findings,
-): Readonly<Record<"own" | "elsewhere", readonly string[]>> {
+/**
+ * The first warnings about the distance that was asked, and a line that counts all others.
+ * @param where a sentence that says where those are
+ */
+export function firstWarnings(findings: Findings, most: number, where: string) {
   const rttMs = askedRtt(findings.sweep);
-  const all = warningsOf(findings);
-  if (rttMs === null) return { own: all, elsewhere: [] };
-  const asked = warningsOf(findings, ({ setRttMs }) => setRttMs === rttMs);
-  return { own: asked, elsewhere: all.filter((warning) => !asked.includes(warning)) };
-}
-
-/** Whether a link with twice the round trip could change the answer. It cannot turn a no. */
-function mayLoseYes({ sweep, curves, recovery }: Findings): boolean {
-  const rttMs = askedRtt(sweep);
-  if (rttMs === null) return true;
-  const decisions = [...curves.map(({ decision }) => decision), recovery?.decision];
-  return decisions.some(
-    (decision) =>
-      decision && decision.answer !== "no" && (decision.holdsUpToRttMs ?? 0) < 2 * rttMs,
-  );
+  const own = warningsOf(findings, ({ setRttMs }) => rttMs === null || setRttMs === rttMs);
+  const shown = own.slice(0, most);
+  const hidden = warningsOf(findings).filter((warning) => !shown.includes(warning));
+  const subject = own.length > most ? "Warnings not shown" : "Warnings about other distances";
+  if (hidden.length > 0) shown.push(`${subject}: ${hidden.length}. ${where}.`);
+  return { shown, hidden };
 }
 
 function ofSafety(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {

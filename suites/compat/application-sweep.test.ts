@@ -12,7 +12,7 @@ await t.test(
     const { status, out } = await commandHere(dir, "limits", "--from", ".");
     t.equal(status, 0);
     t.match(out, "150 miles: yes (yes beside the database, yes after a failover)");
-    t.match(out, /write +1 +2\n.*read +0 +1\n.* 27.2 ms +28.8 ms\nlimit( +150 miles or more){2}/);
+    t.match(out, /write +1 +2\n.*read +0 +1\n.* 27.2 ms +28.8 ms\nlimit( +at least 150 miles){2}/);
   },
 );
 

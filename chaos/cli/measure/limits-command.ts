@@ -18,7 +18,6 @@ import {
   starterOf,
 } from "../../../harness/systems/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { isAnswered } from "../../../reports/limits/direct-answer.ts";
 import { ofMirror } from "../../../reports/limits/objective.ts";
 import { allMeasurementsOf, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
@@ -111,7 +110,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   if (shell.signal.aborted) return STATUS.interrupted;
   const points = [...allMeasurementsOf(sweep), ...findings.dr];
   if (points.some(({ violations }) => violations.length > 0)) return EXIT_STATUS.fail;
-  return isAnswered(findings) ? STATUS.done : EXIT_STATUS.unknown;
+  return findings.isAnswered ? STATUS.done : EXIT_STATUS.unknown;
 }
 
 async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> {

@@ -51,8 +51,8 @@ Examples:
   faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"
 
 Exit status:
-  0 answered   1 a safety check failed   2 undecided   3 the harness failed
-  4 wrong usage   130 interrupted (the points so far are kept)`;
+  0 answered   1 a safety check failed   2 an answer is undecided or conditional
+  3 the harness failed   4 wrong usage   130 interrupted (keeps its points)`;
 
 export function addLimits(program: Command, shell: Shell, end: End): void {
   program

@@ -69,12 +69,13 @@ export function documentOf(findings: Findings, folder: string): object {
     drMeasurements,
     ...settings
   } = findings.sweep;
-  const { curves, recovery } = findings;
+  const { table, curves, recovery } = findings;
   return {
     ...settings,
     schema: RECORD_SCHEMA,
     assumptions: assumptionsOf(findings.sweep),
     answer: answerOf(findings),
+    table,
     reasons: reasonsOf(findings),
     warnings: warningsOf(findings),
     curves,

@@ -59,7 +59,7 @@ await fullSizeTest(
     const answer = "130 ms round trip: no (no beside the database, no after a failover)";
     t.equal(stdout.split(answer).length, 2, "it is printed once", { stdout });
     t.match(await running.prints(/.*?trying a round trip/s), answer);
-    const [, beside, far] = /^limit +([\d.]+) ms.*? ([\d.]+) ms/m.exec(stdout) ?? [];
+    const [, beside, far] = /^limit +(?:at least )?([\d.]+) ms.*? ([\d.]+) ms/m.exec(stdout) ?? [];
     t.ok(Number(beside) > 1.5 * Number(far), `limits of ${beside} and ${far} ms`, { stdout });
   },
 );

@@ -11,7 +11,7 @@ import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { measuredRtt } from "../../../reports/limits/axis.ts";
-import { answerAt, answerOf } from "../../../reports/limits/direct-answer.ts";
+import { answerOf } from "../../../reports/limits/direct-answer.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import type { Bench } from "./bench.ts";
 import { atMost, fact, type Row } from "./row.ts";
@@ -57,7 +57,7 @@ export async function realSites(bench: Bench): Promise<readonly Row[]> {
 /** A quick "undecided" is no answer. */
 function answerRow(sweep: Sweep): Row {
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
-  const isMet = findings.curves.every((curve) => answerAt(curve) !== "undecided");
+  const isMet = findings.isAnswered;
   return fact("Its answer", answerOf(findings), { target: "yes or no", isMet });
 }
 

@@ -1,19 +1,23 @@
 /**
- * Makes a level's answer hold after a failover too. Where the application then runs is an assumption
- * in the sense of cases.ts: it moves with its database, or stays behind as in after-failover.ts.
+ * Makes a level's answer hold through a failover, which brings two assumptions in the sense of
+ * cases.ts: whether the application moves with its database, and how long the VM takes to boot.
  */
-import {
-  type Cost,
-  type Curve,
-  type Decision,
-  DOUBTS,
-  type Placement,
-} from "../../../../reports/limits/curves.ts";
+import { isAssumed } from "../../../../reports/limits/assumptions.ts";
+import { type Cost, type Curve, type Decision, DOUBTS } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
-import { flushGapMs, type Sweep } from "../../../../reports/limits/sweep.ts";
-import { addedByFailover, afterFailoverOf } from "./after-failover.ts";
+import { askedRtt, flushGapMs, type Sweep } from "../../../../reports/limits/sweep.ts";
+import { describeBudget } from "../../../../reports/limits/units.ts";
+import { addedByFailover, afterFailoverOf, inverse } from "./after-failover.ts";
 import { merge } from "./cases.ts";
+import { ofRequirement } from "./decision.ts";
 import { round } from "./figure.ts";
+import { BOOT_REMEDY } from "./remedies.ts";
+
+const BOOT_DOUBT = { doubt: "boot", why: DOUBTS.boot, remedy: BOOT_REMEDY } as const;
+const TOO_MANY_TRIPS = {
+  cause: "the round trips after a failover",
+  remedy: "Move the sites closer, or send fewer statements",
+};
 
 export function acrossFailover(
   curve: Curve,
@@ -35,19 +39,49 @@ export function acrossFailover(
     limitBeforeFailoverRttMs: beforeMs,
     ...(cost && { cost: withBudgetAfter(cost, curve, sweep) }),
   };
-  if (decision === null) return ofRange(judged, afterFailover, sweep);
+  const isShorter = Boolean(beforeMs) && limitRttMs !== beforeMs;
+  if (decision === null) return isShorter ? { ...judged, planRttMs: limitRttMs ?? 0 } : judged;
   if (found.answer === "yes") {
     const { holdsUpToRttMs } = decision;
     const reachMs = holdsUpToRttMs && limitRttMs && Math.max(found.rttMs, limitRttMs);
     return { ...judged, decision: { ...decision, holdsUpToRttMs: reachMs } };
   }
-  const metric = objectives.find(({ text }) => text === found.objective)?.metric;
-  const question = metric?.kind === "throughput" ? "throughput" : "latency";
+  const objective = objectives.find(({ text }) => text === found.objective);
+  const question = objective?.metric.kind === "throughput" ? "throughput" : "latency";
+  const allowedMs = objective === undefined ? Infinity : inverse(objective.bound, objective, sweep);
+  // Missed where the application moves, and on any hardware where it stays.
+  if (decision.isMissedAsAssumed && (found.roundTrips?.low ?? 0) * found.rttMs > allowedMs) {
+    const no = { ...ofRequirement(decision.objective, "no", null), ...TOO_MANY_TRIPS };
+    const { estimate, margin } = decision;
+    const answers = { ...curve.answers, [question]: "no" };
+    return { ...judged, decision: { ...no, estimate, margin, holdsUpToRttMs: null }, answers };
+  }
+  const open = { ...openPlacement(sweep), doubt: "placement", why: DOUBTS.placement } as const;
   const isOpened = curve.answers?.[question] === "yes";
   return {
     ...judged,
-    decision: withCondition(decision, sweep),
+    decision: withCondition(decision, open),
     ...(isOpened && { answers: { ...curve.answers, [question]: "undecided" } }),
+  };
+}
+
+/** At Level 2 the VM restarts. A built-in guest does so at once, and the user's may take any time. */
+export function acrossBoot(curve: Curve, sweep: Sweep, objectives: readonly Objective[]): Curve {
+  const { decision, level, points } = curve;
+  const [strictest] = objectives
+    .filter(({ metric }) => metric.kind === "downtime")
+    .sort((left, right) => left.bound - right.bound);
+  const asked = points.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
+  const estimate = asked?.estimates["downtime"];
+  const isUnknown = level === 2 && sweep.guest?.isNative !== true && isAssumed(sweep, "--boot-ms");
+  if (!isUnknown || !decision || !strictest || !estimate) return curve;
+  const { text: objective, bound } = strictest;
+  const bootMs = bound - estimate.high;
+  const open = { ...BOOT_DOUBT, objective, estimate, margin: 1 - estimate.value / bound };
+  const condition = `yes if your VM boots within ${describeBudget(bootMs)}`;
+  return {
+    ...curve,
+    decision: withCondition(decision, bootMs > 0 ? { ...open, condition } : open),
   };
 }
 
@@ -67,26 +101,10 @@ function withBudgetAfter(cost: Cost, curve: Curve, sweep: Sweep): Cost {
   return { ...cost, budgetMs: leftMs > (metric.kind === "request" ? ownMs : 0) ? leftMs : null };
 }
 
-function ofRange(curve: Curve, { limitRttMs }: Placement, sweep: Sweep): Curve {
-  const { limitBeforeFailoverRttMs: beforeMs, condition } = curve;
-  if (!beforeMs || limitRttMs === beforeMs) return curve;
-  if (limitRttMs !== null) return { ...curve, planRttMs: limitRttMs };
-  return { ...curve, condition: condition ?? openPlacement(sweep).condition };
-}
-
-/** A no stays one, and so does a doubt that no condition settles. */
-function withCondition(decision: Decision, sweep: Sweep): Decision {
-  const open: Decision = {
-    ...decision,
-    ...openPlacement(sweep),
-    answer: "undecided",
-    doubt: "placement",
-    why: DOUBTS.placement,
-    holdsUpToRttMs: null,
-  };
-  if (decision.answer === "yes") return open;
-  // "No, unless" promises no yes, so it needs no further condition.
-  return decision.condition?.startsWith("yes") === true ? merge([decision, open]) : decision;
+/** A no stays one, and so does a doubt that no condition settles. Other conditions add up. */
+function withCondition(decision: Decision, open: Partial<Decision>): Decision {
+  const { condition: _own, ...rest } = decision;
+  return merge([decision, { ...rest, ...open, answer: "undecided", holdsUpToRttMs: null }]);
 }
 
 function openPlacement(sweep: Sweep): Readonly<Record<"condition" | "remedy", string>> {

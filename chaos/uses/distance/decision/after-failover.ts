@@ -60,11 +60,10 @@ export function afterFailoverOf(
   objectives: readonly Objective[],
 ): Placement | undefined {
   const { cost, level, byFlush } = curve;
-  if (cost === undefined) return undefined;
   // A limit must hold for the slower disks, and the parts of a range are theirs.
   const slow = byFlush?.[1] ?? curve;
   const { points } = askedRtt(sweep) === null ? slow : curve;
-  const shown = points.find(({ setRttMs }) => setRttMs === cost.rttMs);
+  const shown = points.find(({ setRttMs }) => setRttMs === (askedRtt(sweep) ?? cost?.rttMs));
   const goals = objectives.flatMap((objective) => goalOf(objective, level, sweep) ?? []);
   const worstAt = (point: Point): Judged | undefined =>
     merge(goals.map((goal) => judged(goal, point)));
@@ -202,21 +201,31 @@ function goalOf(objective: Objective, level: number, sweep: Sweep): Goal | undef
   // A throughput allows each request a mean time.
   const mean = meanOf(sweep.request === undefined ? "write" : "request");
   const trips = tripsOf(mean, level, sweep);
-  const perUnit = metric.isInMegabytes ? requestBytesOf(sweep.basis) / 1e6 : 1;
-  const timeOf = (rate: number): number => round((1_000 * metric.inFlight * perUnit) / rate);
   const before = (point: Point): Estimate | undefined => {
     const rate = own(point);
-    if (rate === undefined) return undefined;
-    return {
-      value: timeOf(rate.value),
-      low: timeOf(rate.high),
-      high: timeOf(rate.low),
-      isBounded: rate.isBounded,
-      ...(rate.atSlowFlush !== undefined && { atSlowFlush: timeOf(rate.atSlowFlush) }),
-    };
+    return rate && inverseOf(rate, objective, sweep);
   };
-  const allowed = { ...objective, metric: mean, bound: timeOf(objective.bound) };
+  const allowed = { ...objective, metric: mean, bound: inverse(objective.bound, objective, sweep) };
   return trips && { sweep, metric: mean, trips, objective: allowed, before };
+}
+
+/** Turns a throughput into the mean time of its requests, and back. Leaves a latency as it is. */
+export function inverse(value: number, { metric }: Objective, { basis }: Sweep): number {
+  if (metric.kind !== "throughput") return value;
+  const perUnit = metric.isInMegabytes ? requestBytesOf(basis) / 1e6 : 1;
+  return round((1_000 * metric.inFlight * perUnit) / value);
+}
+
+export function inverseOf(estimate: Estimate, objective: Objective, sweep: Sweep): Estimate {
+  const of = (figure: number): number => inverse(figure, objective, sweep);
+  const { value, low, high, isBounded, atSlowFlush } = estimate;
+  return {
+    value: of(value),
+    low: Math.min(of(low), of(high)),
+    high: Math.max(of(low), of(high)),
+    isBounded,
+    ...(atSlowFlush !== undefined && { atSlowFlush: of(atSlowFlush) }),
+  };
 }
 
 function judged(goal: Goal, point: Point): Judged {

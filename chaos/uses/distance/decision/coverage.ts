@@ -47,13 +47,9 @@ export function acrossUnits(
   if (recording?.unitless === undefined) return asRead;
   const { answer, condition } = asRead;
   const column = JSON.stringify(recording.unitless);
-  const open = (): Partial<Judgement> => ({
-    ...loadDoubt("unit"),
-    condition:
-      answer === "undecided"
-        ? `${condition ?? answer}, with ${column} read as bytes a second`
-        : `${answer} if ${column} is in bytes a second`,
-  });
+  const ofUnit = answer === "yes" ? `yes if ${column} is in bytes a second` : undefined;
+  const whole = condition === undefined ? ofUnit : `${condition}, with ${column} in bytes a second`;
+  const open = () => ({ ...loadDoubt("unit"), ...(whole !== undefined && { condition: whole }) });
   const isMissed = answer === "no" && isMissedAt(smallestUnitOf(recording));
   const smallest: Judgement = { ...asRead, answer: isMissed ? "no" : "yes" };
   return merge([{ ends: [smallest, { ...asRead, answer: "no" }], open }]);
@@ -92,15 +88,16 @@ export function judgeSamples({ recording }: Sweep, point: Measurement): readonly
   ];
 }
 
-/** These cases are the same at every distance and on any disks, so they apply to the whole curve. */
+/** These cases are the same on any disks. A range gets them through its rows. */
 export function acrossRecording(
   curve: Curve,
   sweep: Sweep,
   objectives: readonly Objective[],
 ): Curve {
   const { recording, basis } = sweep;
+  const { decision, answers } = curve;
   const point = sweep.measurements.find(({ level }) => level === curve.level);
-  if (recording === undefined || point === undefined) return curve;
+  if (recording === undefined || point === undefined || decision === null) return curve;
   const hidden = judgeSamples(sweep, point);
   if (hidden.length === 0 && recording.unitless === undefined) return curve;
   const isMissedAt = ({ objective: name }: Judgement, unit: number): boolean => {
@@ -114,24 +111,8 @@ export function acrossRecording(
     acrossUnits(merge([own, ...hidden]), recording, (unit) => isMissedAt(own, unit));
   const ofLink = (answer: Answer): Judgement =>
     judged(ofRequirement(REQUIREMENTS.bandwidth, answer, null));
-  const { decision, obstacle, answers, outcome } = curve;
-  const points = curve.points.map((own) =>
-    own.answer === "yes" ? { ...own, answer: ofLink("yes").answer } : own,
-  );
-  if (decision === null) {
-    if (outcome === "unknown") return { ...curve, points };
-    const { condition, ...unconditional } =
-      outcome === "below" && obstacle ? judged(obstacle) : ofLink("yes");
-    return {
-      ...curve,
-      points,
-      obstacle: unconditional,
-      ...(condition && { condition }),
-    };
-  }
   return {
     ...curve,
-    points,
     decision: { ...judged(decision), holdsUpToRttMs: null },
     ...(answers?.bandwidth && {
       answers: { ...answers, bandwidth: ofLink(answers.bandwidth).answer },

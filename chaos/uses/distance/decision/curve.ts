@@ -70,16 +70,7 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
         ? counted.at(curve.outcome === "below" ? 0 : -1)
         : nearestTo(curve.limit.rttMs, counted);
     const cost = shown && mainCostOf(shown, objectives, sweep);
-    const obstacle = obstacleOf(measured, objectives, sweep, curve);
-    const nearest = measured[0] && decide(measured[0], objectives, sweep.basis);
-    const condition = nearest?.condition && `at its nearest point, ${nearest.condition}`;
-    return {
-      ...curve,
-      decision: null,
-      ...(cost && { cost }),
-      ...(obstacle && { obstacle }),
-      ...(condition && { condition }),
-    };
+    return { ...curve, decision: null, ...(cost && { cost }) };
   }
   const decision = decisionOf(sweep, asked, objectives, curve);
   const stretch = sweep.stretchMeasurements?.find((point) => point.level === level);
@@ -139,27 +130,6 @@ function mainCostOf(
     closedLoopCostOf(point, objectives, basis) ??
     costOf({ kind, percentile: 50 }, null, point, basis)
   );
-}
-
-/** An undecided point also explains why a limit's interval is wide. */
-function obstacleOf(
-  measured: readonly Measurement[],
-  objectives: readonly Objective[],
-  sweep: Sweep,
-  curve: Omit<Curve, "decision">,
-): Judgement | undefined {
-  const judgements = measured.map((point) => decide(point, objectives, sweep.basis));
-  const [point] = measured;
-  if (curve.outcome === "below" && point && judgements[0])
-    return explained(judgements[0], {
-      point,
-      sweep,
-      objectives,
-      cost: mainCostOf(point, objectives, sweep),
-    });
-  // Software that is faster than assumed would only move the limit outwards.
-  const open = judgements.filter(({ doubt, margin }) => doubt !== "software" || Number(margin) > 0);
-  return judgeCrossing(sweep, curve)[0] ?? open.findLast(({ answer }) => answer === "undecided");
 }
 
 /** A URL need not lead to the cluster, so its requests must be seen to slow down with distance. */

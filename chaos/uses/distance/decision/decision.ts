@@ -227,6 +227,10 @@ export function leastExcessOf({ low, high }: Interval, objective: Objective): nu
   return Math.min(excessOf(low, objective), excessOf(high, objective));
 }
 
+function mostExcessOf({ low, high }: Interval, objective: Objective): number {
+  return Math.max(excessOf(low, objective), excessOf(high, objective));
+}
+
 export function isMet(value: number, objective: Objective): boolean {
   return excessOf(value, objective) < 0 || (objective.isInclusive && value === objective.bound);
 }
@@ -242,9 +246,7 @@ export function answerFor({ low, high }: Interval, objective: Objective): Answer
  */
 export function shareThatMeets(first: Judgement, second: Judgement, objective: Objective): number {
   const excessAt = ({ estimate }: Judgement): number =>
-    estimate === null
-      ? NaN
-      : Math.max(excessOf(estimate.low, objective), excessOf(estimate.high, objective));
+    estimate === null ? NaN : mostExcessOf(estimate, objective);
   return excessAt(second) < 0 ? Infinity : excessAt(first) / (excessAt(first) - excessAt(second));
 }
 
@@ -256,20 +258,24 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
   const { answer, estimate } = usual;
   // Unknown disks are first tried at their fastest, in flush-condition.ts.
   const hasFastestDisks = (basis.fastFlushMs ?? Infinity) >= Math.min(...basis.flushMs);
-  const shareToSave =
-    answer === "no" && estimate !== null && hasFastestDisks
-      ? leastExcessOf(estimate, objective) / softwareExcessOf(objective, point, basis)
-      : Infinity;
-  const open = (): Partial<Judgement> => ({
-    ...undecided(objective.text, "software", point, basis),
-    estimate: slow.estimate,
-    margin: slow.margin,
-    condition:
-      answer === "no"
-        ? `no, unless your software takes under ${describeBudget((1 - shareToSave) * basis.processingMs)} an operation`
-        : `yes if your software adds under ${describeBudget(slowSoftwareMs * shareThatMeets(usual, slow, objective))} to a commit`,
-  });
-  const fastest = { ...usual, estimate: slow.estimate, answer: shareToSave < 1 ? "yes" : answer };
+  const isMissed = answer === "no" && estimate !== null && hasFastestDisks;
+  const mostSaved = isMissed ? softwareExcessOf(objective, point, basis) : 0;
+  const canMeet = isMissed && leastExcessOf(estimate, objective) < mostSaved;
+  const open = (): Partial<Judgement> => {
+    const doubt = undecided(objective.text, "software", point, basis);
+    const opened = { ...doubt, estimate: slow.estimate, margin: slow.margin };
+    if (!isMissed) {
+      const addedMs = slowSoftwareMs * shareThatMeets(usual, slow, objective);
+      const condition = `yes if your software adds under ${describeBudget(addedMs)} to a commit`;
+      return { ...opened, condition };
+    }
+    // A yes needs the whole interval to meet the objective.
+    const eachMs = (1 - mostExcessOf(estimate, objective) / mostSaved) * basis.processingMs;
+    const condition = `no, unless your software takes under ${describeBudget(eachMs)} an operation`;
+    const isEnough = estimate.isBounded && eachMs > 0;
+    return { ...opened, isMissedAsAssumed: true, ...(isEnough && { condition }) };
+  };
+  const fastest = { ...usual, estimate: slow.estimate, answer: canMeet ? "yes" : answer };
   return merge<Judgement>([{ ends: [fastest, slow], open }]);
 }
 

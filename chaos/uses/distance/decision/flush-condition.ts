@@ -53,7 +53,7 @@ export function withFastestDisks({
   const fastMs = basis.fastFlushMs;
   const [usualMs, slowMs] = range;
   const usual = curveOf(sweep, level, objectives);
-  const missed = usual.decision ?? usual.obstacle;
+  const missed = usual.decision;
   if (missed?.answer !== "no" || (usual.cost?.budgetMs ?? Infinity) <= 0) return null;
   if (missed.estimate === null && missed.isSaturated !== true) return null;
   const { decision } = curveOf(atFlush(sweep, fastMs), level, objectives);
@@ -123,11 +123,17 @@ function interpolated(question: Question, { yesMs, otherMs }: Bracket): number |
   return Math.max(yesMs, floored(yesMs + share * (otherMs - yesMs) - EXCLUSION_MS, 1));
 }
 
-/** Null unless the answer depends on the flush time. A time that was simulated beats a line. */
+/**
+ * Null unless the answer depends on the flush time. Simulated queues can bend the line between two
+ * flush times, so there only a time that got a yes counts.
+ */
 export function longestFlushOf(question: Question): number | null {
+  const { sweep, level } = question;
   const bracket = bracketOf(question);
   if (bracket === null) return null;
-  return bracket.isTried ? bracket.yesMs : (interpolated(question, bracket) ?? bracket.yesMs);
+  const isPlain = askedPointsOf(sweep, level).every((point) => point.isPlain === true);
+  const isLine = !bracket.isTried && (isPlain || sweep.basis?.source !== "simulated");
+  return (isLine ? interpolated(question, bracket) : null) ?? bracket.yesMs;
 }
 
 export interface FlushToTry {

@@ -3,7 +3,6 @@
  * figures span both. The flush time is an assumption in the sense of cases.ts.
  */
 import {
-  type Answer,
   type Cost,
   type Curve,
   type Decision,
@@ -39,56 +38,29 @@ export function curveAcrossFlushes(
   if (range === null) return fast;
   const [fastMs, slowMs] = range;
   const slow = curveOf(atFlush(sweep, slowMs), level, objectives);
-  const question = { sweep, level, objectives };
-  const isNoOpen = withFastestDisks(question) !== null;
   const both: Curve = {
     ...fast,
     ...limitAcross(fast, slow),
-    points: fast.points.map((point) =>
-      pointAcross(
-        isNoOpen && point === fast.points[0] ? { ...point, answer: "undecided" } : point,
-        slow,
-      ),
-    ),
+    points: fast.points.map((point) => pointAcross(point, slow)),
     byFlush: [
       { ...fast, flushMs: fastMs },
       { ...slow, flushMs: slowMs },
     ],
   };
-  if (askedRtt(sweep) === null) {
-    const doubt = slow.obstacle?.answer === "undecided" ? slow.obstacle : undefined;
-    const obstacle =
-      fast.obstacle && isNoOpen ? openFlush(fast.obstacle, question) : (fast.obstacle ?? doubt);
-    // A planner builds on the slower disks' limit, so the parts are shown there.
-    return {
-      ...both,
-      ...(slow.cost && { cost: slow.cost }),
-      ...(obstacle && { obstacle }),
-      ...(isNoOpen && obstacle?.condition && { condition: obstacle.condition }),
-    };
-  }
-  const answers = Object.entries(fast.answers ?? {}).map(([name, answer]) => [
-    name,
-    answerAcross(
-      isNoOpen && answer === "no" ? "undecided" : answer,
-      slow.answers?.[name as Question],
-    ),
-  ]);
+  // A planner builds on the slower disks' limit, so the parts are shown there.
+  if (askedRtt(sweep) === null) return { ...both, ...(slow.cost && { cost: slow.cost }) };
+  const question = { sweep, level, objectives };
+  const isNoOpen = withFastestDisks(question) !== null;
+  const answers = Object.entries(fast.answers ?? {}).map(([name, answer]) => {
+    const isSlowMet = slow.answers?.[name as Question] === "yes";
+    return [name, (answer === "yes" ? isSlowMet : !isSlowMet && !isNoOpen) ? answer : "undecided"];
+  });
   return {
     ...both,
     decision: decisionAcross(both, question),
     ...(fast.answers && { answers: Object.fromEntries(answers) as NonNullable<Curve["answers"]> }),
     ...(fast.cost && { cost: costAcross(fast.cost, slow.cost, fast.points[0]?.isPlain === true) }),
   };
-}
-
-/** The answer for a point, or for a part of the question. */
-function answerAcross(fast: Answer, slow: Answer | null | undefined): Answer {
-  const ends = [
-    ofRequirement("", fast, null),
-    ofRequirement("", slow ?? "undecided", null),
-  ] as const;
-  return merge([{ ends, open: () => ({}) }]).answer;
 }
 
 function widened<Figure extends Interval>(fast: Figure, slow: Interval | null | undefined): Figure {
@@ -107,16 +79,10 @@ function estimateAcross(fast: Estimate, slow: Estimate | null | undefined): Esti
 
 function pointAcross(point: Point, slow: Curve): Point {
   const twin = slow.points.find(({ setRttMs }) => setRttMs === point.setRttMs);
-  const isWithin = slow.outcome === "beyond" || point.setRttMs < (slow.planRttMs ?? 0);
-  const slowAnswer = twin?.answer ?? (isWithin && !slow.marginal ? "yes" : null);
   const estimates = Object.entries(point.estimates).map(
     ([name, estimate]) => [name, estimateAcross(estimate, twin?.estimates[name])] as const,
   );
-  return {
-    ...point,
-    answer: point.answer && answerAcross(point.answer, slowAnswer),
-    estimates: Object.fromEntries(estimates),
-  };
+  return { ...point, estimates: Object.fromEntries(estimates) };
 }
 
 /** The limit keeps the faster disks' value, and its interval starts with the slower disks' one. */
@@ -155,7 +121,12 @@ function decisionAcross({ byFlush, points }: Curve, question: FlushQuestion): De
   const asked = sweep.measurements.find((point) => point.level === level);
   if (!usual || asked === undefined) return null;
   const slow = measured ?? {
-    ...undecided(usual.objective, "time", asked, sweep.basis),
+    ...undecided(
+      usual.objective,
+      sweep.isOutOfTime === true ? "time" : "flush",
+      asked,
+      sweep.basis,
+    ),
     holdsUpToRttMs: null,
   };
   const open = (): Partial<Decision> => {
@@ -190,15 +161,14 @@ function openFlush(
   const { sweep, level, objectives } = question;
   const yesWithinFlushMs = longestFlushOf(question);
   const isNoOpen = yesWithinFlushMs === null && withFastestDisks(question) !== null;
-  const { metric, bound = NaN } = objectives.find(({ text }) => text === objective) ?? {};
+  const { metric } = objectives.find(({ text }) => text === objective) ?? {};
   // A test of the disk alone would leave a request's time open.
   const isTimed = metric !== undefined && ("percentile" in metric || metric.kind === "throughput");
   const doubt = isTimed && isNoOpen && estimate !== null ? "base" : "flush";
   const { cost } = curveOf(sweep, level, objectives);
-  const needed =
-    cost !== undefined && cost.metric === metric
-      ? `a ${metric.kind} takes under ${describeBudget(cost.budgetMs ?? bound - cost.distanceMs.low)} without distance`
-      : `${isTimed ? "a flush or an operation takes" : "your disks flush in"} under ${describeTime(flushRangeOf(sweep)?.[0] ?? NaN)}`;
+  // A budget says nothing about other objectives.
+  const budgetMs = objectives.length === 1 && cost?.metric === metric ? (cost?.budgetMs ?? 0) : 0;
+  const unless = `no, unless a ${metric?.kind} takes under ${describeBudget(budgetMs)} without distance`;
   return {
     ...ofRequirement(objective, "undecided", DOUBTS[doubt]),
     estimate,
@@ -207,7 +177,8 @@ function openFlush(
     remedy: isTimed ? SOFTWARE_REMEDY : FLUSH_REMEDY,
     holdsUpToRttMs: null,
     ...(during !== undefined && { during }),
-    ...(isNoOpen && { condition: `no, unless ${needed}` }),
+    ...(isNoOpen && { isMissedAsAssumed: true }),
+    ...(isNoOpen && budgetMs > 0 && { condition: unless }),
     ...(yesWithinFlushMs !== null && {
       yesWithinFlushMs,
       condition: `yes if your disks flush within ${describeTime(yesWithinFlushMs)}`,

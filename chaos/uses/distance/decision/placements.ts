@@ -24,7 +24,7 @@ import { triedLimitOf } from "./tried-limit.ts";
 
 type Placed = Readonly<{ curve: Curve; placement: Placement }>;
 
-const NOT_MEASURED: Judgement = {
+export const NOT_MEASURED: Judgement = {
   ...ofRequirement(REQUIREMENTS.service, "undecided", "the requests were not measured"),
   doubt: "missing",
 };
@@ -150,7 +150,8 @@ function curveOfSeries({ sweep, level, objectives }: Question, series: RequestSe
   }));
   const view = { ...sweep, measurements, stretchMeasurements };
   const curve = { ...curveOf(view, level, objectives), series: { request, isAfterFailover } };
-  return measurements.length === 0 ? overruled(curve, NOT_MEASURED, sweep) : curve;
+  const isMeasured = askedRtt(sweep) === null ? measurements.length > 0 : curve.decision !== null;
+  return isMeasured ? curve : overruled(curve, NOT_MEASURED, sweep);
 }
 
 function placed(question: Question, isAfterFailover: boolean): Placed {
@@ -236,7 +237,7 @@ function withLimit(
 function withAdvice(far: Placed, near: Placed, objectives: readonly Objective[]): Placed {
   const { decision } = far.curve;
   const objective = objectives.find(({ text }) => text === decision?.objective);
-  const [point] = near.curve.points;
+  const point = near.curve.points.find(({ setRttMs }) => setRttMs === far.placement.rttMs);
   const beside = objective && point?.estimates[nameOf(objective.metric)];
   if (decision?.answer !== "no" || !decision.estimate || !objective || !beside) return far;
   if (decision.isMissedWithoutDistance || !isMet(beside.value + far.placement.rttMs, objective))

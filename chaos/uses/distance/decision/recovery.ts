@@ -198,12 +198,7 @@ function doubtOfYes(path: Path, objective: Objective): Partial<Decision> {
 
 /** For a lag that misses the objective as it was estimated, but not at best. */
 function doubtOfNo(path: Path, objective: Objective): Partial<Judgement> {
-  if (!misses(withoutRewrites(path), objective))
-    return { ...loadDoubt("rewrites"), condition: "no, unless blocks are rewritten" };
-  return {
-    ...FLUSH_DOUBT,
-    condition: `no, unless your disks flush in under ${describeTime(path.flushMs)}`,
-  };
+  return misses(withoutRewrites(path), objective) ? FLUSH_DOUBT : loadDoubt("rewrites");
 }
 
 function judgeLag(path: Path, objective: Objective): Judgement {
@@ -244,6 +239,12 @@ function reachOf(path: Path, objective: Objective): number | null {
   return good < path.rttMs && holds(good) && !holds(path.rttMs)
     ? edgeOf({ good, bad: path.rttMs }, holds)
     : null;
+}
+
+/** The answer for a nearer distance than the farthest. Undefined if the load is not known. */
+export function judgeLagAt(rttMs: number, sweep: Sweep, goal: Objective): Judgement | undefined {
+  const path = pathOf(sweep, rttMs, goal.bound);
+  return path === null ? undefined : judgeLag(path, goal);
 }
 
 /** Undefined unless an objective, or a DR curve under a stated load, asks for it. */

@@ -16,6 +16,8 @@ export const SOFTWARE_REMEDY =
 
 export const FLUSH_REMEDY = "Run the fio command in a folder on them, and add --flush fio.txt";
 
+export const BOOT_REMEDY = "Give the time from its start to its first reply as --boot-ms";
+
 export const LOAD_REMEDIES = {
   size: "Give it with --value-bytes, or measure the load for --load",
   unit: "State it with --load-unit, such as B/s, kB/s or B/5min",
@@ -62,6 +64,7 @@ export function remedyFor(
       "Give the time without distance on your hardware as --base-latency, which --from takes too",
     flush: FLUSH_REMEDY,
     software: SOFTWARE_REMEDY,
+    boot: BOOT_REMEDY,
     placement: "Run the application at both sites",
     spread: `Give its median too, as in --base-latency ${(basis?.stated?.ms ?? 0) / 2}ms,${basis?.stated?.ms}ms`,
     ramp: basis === undefined ? "Measure it again, without --from" : rampRemedy(point),

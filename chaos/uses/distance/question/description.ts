@@ -74,6 +74,7 @@ export function descriptionOf(flags: SweepFlags, method: Method, routeFactor: nu
       ...shown.flatMap((name) =>
         flags[name] === undefined ? [] : `${flagOf(name)} ${flags[name]}`,
       ),
+      ...(flags.withDr === true ? ["--with-dr"] : []),
     ],
     ...(request === undefined ? {} : { request }),
     ...(url === null || url.hostname === CLUSTER_HOST || isInStack ? {} : { isExternal: true }),

@@ -180,7 +180,7 @@ await t.test("one distance gets a direct answer, and how far it holds", async (t
   const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
   const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
   t.equal(answerOf(findings), "272 km: yes");
-  t.match(reasonsOf(findings), [/8 ms under .* holds up to about 816 km/]);
+  t.match(reasonsOf(findings), [/with 8 ms to spare.* holds up to about 816 km/]);
   const slow = point(5, { level: 3, writesMs: series(500, () => true) });
   const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
   t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");

@@ -62,7 +62,7 @@ await t.test("a limit outside the range is not extrapolated", async (t) => {
 
 await t.test("a range does not pass if its farthest point is undecided", async (t) => {
   t.match(check(LINE, "downtime < 370ms").answer, /is undecided at .*16\.0 ms round trip/);
-  t.match(check(LINE, "write p99 < 1s").answer, /passes up to .*16\.0 ms round trip/);
+  t.match(check(LINE, "write p99 < 1s").answer, /reaches at least .*16\.0 ms round trip/);
 });
 
 await t.test("an overloaded point is left out, unless it passed or lost data", async (t) => {

@@ -50,8 +50,9 @@ await t.test("an answer with every part fits one screen", async (t) => {
   t.ok(lines.length <= 24 && lines.every(({ length }) => length <= 80), "24 lines of 80", { out });
   t.match(
     out.replaceAll("\n", " "),
-    /Load: 20 requests.*--samples \d+.*round trips.*= estimate.*Bandwidth.*resync.*Assumed/,
+    /^round trip +level.*--samples \d+.*Load: 20 requests.*Bandwidth.*resync.*Site loss/,
   );
+  t.notMatch(out, /DR lag|in flight|hot row/, "without the figures that no flag asks about");
 });
 
 await t.test("a time without distance that cannot apply is refused", async (t) => {

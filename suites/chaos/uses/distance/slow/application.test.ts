@@ -63,7 +63,7 @@ await t.test("the answer is that of the worse placement, and the headline has bo
     ["round trips of a write", "2", "10"],
     ["round trips of a read", "0", "4"],
     ["request p95, estimated", "30 ms", "70 ms"],
-    ["limit", "5 ms or more", "not known"],
+    ["limit", "at least 5 ms", "not known"],
   ]);
   t.match(reasonsOf(missed)[0], /for writes after a failover.*send fewer statements/);
   t.match(reasonsOf(missed)[0], "protect the application too (--guest ./compose.yml,");
@@ -84,8 +84,8 @@ await t.test("the better placement never shows an untried limit as the shorter o
     }));
     return partsTableOf({ ...findings, curves })[4];
   };
-  t.same(limitsAt(90), ["limit", "not searched", "90 ms or more"]);
-  t.same(limitsAt(5), ["limit", "5 ms or more", "5 ms or more"]);
+  t.same(limitsAt(90), ["limit", "not searched", "at least 90 ms"]);
+  t.same(limitsAt(5), ["limit", "at least 5 ms", "at least 5 ms"]);
 });
 
 await t.test("a read with many statements decides too", async (t) => {
@@ -146,7 +146,7 @@ await t.test("data that was not checked leaves a distance and a range undecided"
     const incomplete = "mirror could not be checked: no write reached the disk";
     Object.assign(sweep.measurements[0] ?? {}, { incomplete, isUnchecked: true });
     const findings = judged(sweep, "request p95 < 1s");
-    t.notMatch(answerOf(findings), /yes|passes/);
+    t.notMatch(answerOf(findings), /yes|reaches/);
     t.match(reasonsOf(findings)[0], incomplete);
     t.notMatch(reasonsOf(findings)[0], "idle machine");
     t.has(

@@ -60,7 +60,7 @@ await t.test("a sweep answers, stores its reports and can be checked again", asy
   t.equal(again.status, 0);
   t.match(
     again.out.replaceAll("\n", " "),
-    /^For read p50 < 8ms, Level 2 .* beyond .* 3 reaches 295 miles/,
+    /^distance .* For read p50 < 8ms, Level 2 reaches at least 600 miles.* 3 reaches 295 miles/,
   );
   t.ok(again.out.split("\n").every(({ length }) => length <= 80));
   t.equal(readFileSync(join(folder, "limits.svg"), "utf8"), chart, "the first chart is kept");

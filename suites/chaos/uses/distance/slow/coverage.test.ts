@@ -57,7 +57,7 @@ await t.test(
     const burst = minutes(2, 2);
     const open = (why: RegExp) => ({ answer: "undecided", doubt: "gap", why });
     const inGap = (condition: RegExp) => ({ answer: "undecided", doubt: "gap", condition });
-    const rewritten = { answer: "undecided", condition: "no, unless blocks are rewritten" };
+    const rewritten = { answer: "undecided", doubt: "rewrites" };
     for (const [parts, decision] of [
       [[quiet, burst, quiet], { answer: "yes" }],
       [[quiet, minutes(1, null), quiet, burst, quiet], open(/does not cover/)],
@@ -202,10 +202,10 @@ await t.test("means that overlap hide no burst", async (t) => {
   t.equal((await ofFile(csvOf("B/s", 30, rates), "2m"))?.decision?.answer, "yes");
 });
 
-await t.test("a missing unit is the condition, unless every unit gives a no", async (t) => {
+await t.test("a missing unit withholds the answer, unless every unit gives a no", async (t) => {
   for (const [rate, headline] of [
     [39_062, 'yes if "Value" is in bytes a second'],
-    [3e8, 'no if "Value" is in bytes a second'],
+    [3e8, "undecided"],
     [3e10, "no"],
   ] as const) {
     const load = csvOf("Value", 300, times(48, rate));
@@ -213,10 +213,10 @@ await t.test("a missing unit is the condition, unless every unit gives a no", as
     t.equal(decision?.condition ?? decision?.answer, headline);
   }
   const dir = t.testdir({ load: csvOf("Value", 300, times(48, 3e8)) });
-  t.match(await ask(dir, FLAGS), { status: 2, answer: /: no if "Value" is in bytes/ }, "a mirror");
+  t.match(await ask(dir, FLAGS), { status: 2, curve: { decision: { doubt: "unit" } } }, "a mirror");
   t.match(
     await ask(dir, FLAGS.replace("30ms", "5,30ms")),
-    { status: 2, answer: /no if "Value"/ },
+    { status: 2, answer: /is undecided/, reasons: [/names no unit/] },
     "a range",
   );
   t.match(await ask(dir, `${FLAGS} --objective rpo<15m --load-unit B/5min`), {

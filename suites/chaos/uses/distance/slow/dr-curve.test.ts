@@ -13,7 +13,7 @@ await t.test("the DR curve has its peak divergence in every format", async (t) =
   const peak = dr[0]?.peakBlocks;
   t.ok(peak !== undefined && peak > 0, "an asynchronous copy lags");
   const read = (file: string): string => readFileSync(join(folder, file), "utf8");
-  t.match(read("limits.csv"), new RegExp(`,peak_divergence_blocks\r\n[^]*\ndr,.*,${peak}\r\n`));
+  t.match(read("limits.csv"), new RegExp(`,peak_divergence_blocks,[^]*\ndr,.*,${peak},{6}\r\n`));
   t.ok(/DR: the pair at one site.*divergent/s.test(read("report.html")));
   const table = async (): Promise<string> => {
     const { out } = await commandHere(dir, "limits", "--from", folder, "--verbose");

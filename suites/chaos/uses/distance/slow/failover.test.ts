@@ -13,7 +13,7 @@ const textOfPage = (dir: string): string =>
     .replaceAll(/<[^>]*>/g, " ")
     .replaceAll(/\s+/g, " ");
 
-await t.test("a yes for one placement is a condition, with both limits", async (t) => {
+await t.test("a yes for one placement is a condition, with the limit of a plain yes", async (t) => {
   const dir = t.testdir({});
   // Five statements and flushes take 10 ms, with 5 round trips before a failover and 10 after one.
   const flags = "--rtt 6ms --samples 40 --request 5writes --objective requestp50<60ms";
@@ -26,7 +26,7 @@ await t.test("a yes for one placement is a condition, with both limits", async (
     limitBeforeFailoverRttMs: 10,
     cost: { budgetMs: null },
   });
-  t.match(reasons[0], /5 ms round trip after a failover, and 10 ms round trip before one/);
+  t.match(reasons[0], /70 ms after a failover.* plain yes holds up to about 5 ms round trip/);
   t.has(await askAgain(dir, "--objective=requestp50<80ms"), {
     status: 0,
     answer: "6 ms round trip: yes",
@@ -71,14 +71,14 @@ await fullSizeTest("under load, the limit after a failover gets a plain yes", {}
   t.equal(again.curve?.decision?.answer, "yes");
 });
 
-await t.test("a range gives both limits, and a row for the one to plan with", async (t) => {
+await t.test("a range gives the limit after a failover, and a row for it", async (t) => {
   const dir = t.testdir({});
   const flags = "--distance 0..900km --samples 40 --request 5writes --objective requestp50<60ms";
   const { answer, curve } = await ask(dir, flags);
-  t.match(answer, /reaches 680 km .* After a failover, Level 2 reaches 340 km\.$/);
+  t.match(answer, /, Level 2 reaches 340 km after a failover\.$/);
   t.equal(curve?.planRttMs, 5);
   t.match(textOfPage(dir), /VM restarts, at 340 km .* blocks, under the test/);
-  t.match(textOfPage(dir), /Level 2 after a failover .* 340 5.0 request p50: 60 ms yes 680 /);
+  t.match(textOfPage(dir), /340 km 2 60 ms \* \+0.02 ms yes on the assumed route 680 km .* yes if/);
 });
 
 await t.test("with unknown disks, each limit has a table in which it is met", async (t) => {
@@ -93,6 +93,36 @@ await t.test("with unknown disks, each limit has a table in which it is met", as
   t.match(text, /Typical write \(simulated, 10 ms flush\).* VM restarts, at 169 miles/);
   t.match(
     text,
-    /Level 2, 10 ms flush .* 169 4.0 [-\d. ]* yes .* Level 2, 1 ms flush .* 549 13.0 [-\d. ]* yes/,
+    /Level 2, 10 ms flush .* 169 4.0 4.0 14.99 .* Level 2, 1 ms flush .* 549 13.0 13.0 14.98 /,
   );
+});
+
+await t.test("a yes for a downtime at Level 2 needs the VM's boot time", async (t) => {
+  const dir = t.testdir({});
+  const flags = "--rtt 2ms --samples 40 --objective downtime<30s";
+  const { status, answer } = await ask(dir, flags);
+  t.same([status, answer], [2, "2 ms round trip: yes if your VM boots within 29.6 s"]);
+  t.has(await askAgain(dir, "--objective=downtime<100ms"), { answer: "2 ms round trip: no" });
+  for (const [more, expected] of [
+    ["--boot-ms 29.6s", "yes"],
+    ["--boot-ms 30s", "no"],
+    ["--level 3", "yes"],
+  ] as const)
+    t.has(await ask(dir, `${flags} ${more}`), { answer: `2 ms round trip: ${expected}` }, more);
+});
+
+await t.test("a yes names the route only if it is assumed, and could turn it", async (t) => {
+  const dir = t.testdir({});
+  // A write takes 2 ms and a round trip of 2.94 ms.
+  const flags = "--distance 200km --points 2 --samples 40 --objective writep50<7.5ms";
+  t.has(await ask(dir, flags), { status: 0, answer: "200 km: yes on the assumed route" });
+  t.has(await askAgain(dir, "--objective=writep50<8ms"), { answer: "200 km: yes" });
+  t.has(await ask(dir, `${flags} --route-factor 1.5`), { answer: "200 km: yes" });
+});
+
+await t.test("a reach that is only the farthest point tried is a lower bound", async (t) => {
+  const dir = t.testdir({});
+  const { reasons } = await ask(dir, "--distance 100km --samples 40 --objective throughput@1>1/s");
+  t.match(reasons[0], /holds up to at least 608 km/);
+  t.match((await askAgain(dir, "--objective=writep50<15ms")).reasons[0], /up to about 884 km/);
 });

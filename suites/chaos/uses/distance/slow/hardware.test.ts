@@ -27,13 +27,13 @@ await t.test("a yes holds for a flush of 1 to 10 ms, and a no too", async (t) =>
     return out.replaceAll("\n", " ");
   };
   t.match(await again("request p50 < 12ms"), /^12 ms round trip: no (?!.*fio)/);
-  t.match(await again("request p50 < 15ms"), /: no, unless a request takes under 3 ms without/);
+  t.match(await again("request p50 < 15ms"), /: no Request.* Cause: the round trips after a fail/);
   t.match(
     await again("request p50 < 26ms"),
-    /^12 ms round trip: yes if the application.* 16 to 25 ms .* 4 round trips, 52 to 61 ms, misses/,
+    /^12 ms round trip: yes if the application.* 52 to 61 ms after a failover.* 16 to 25 ms .* trips: 4/,
   );
   t.notMatch(readFileSync(join(dir, LATEST, "report.html"), "utf8"), /fio|Mbit|MariaDB/);
-  t.match(await again("request p50 < 62ms"), /: yes Load.*52 to 61 ms, meets the objective/);
+  t.match(await again("request p50 < 62ms"), /: yes Request.*52 to 61 ms.* with 1 ms to spare/);
   t.match(await again("request p50 < 18ms", "--base-latency=4ms"), /trip: yes if the application/);
 });
 
@@ -55,8 +55,8 @@ await t.test("a no that faster software would turn is a condition", async (t) =>
   });
   t.match(
     await askAgain(dir, "--objective=writep95<2.7ms"),
-    { status: 2, answer: "a write takes under 0.7 ms" },
-    "with too few samples for a yes",
+    { status: 2, answer: /: undecided$/ },
+    "with too few samples, no time gives a yes",
   );
   t.has(await askAgain(dir, "--objective=writep50<2ms"), { answer: "2 ms round trip: no" });
   for (const [more, answer] of [
@@ -91,7 +91,7 @@ await t.test("a test of the disk gives no yes that the software could undo", asy
   for (const [more, expected] of [
     ["--objective=requestp50<33ms", `yes ${moves}`],
     ["--objective=requestp50<53ms", "yes"],
-    ["--objective=requestp50<12.6ms", "no, unless your software takes under 0.5 ms an operation"],
+    ["--objective=requestp50<12.6ms", "no"],
     ["--objective=requestp50<12.6ms --base-latency=2ms", `yes ${moves}`],
     ["--objective=requestp50<10.5ms", "no"],
     ["--objective=requestp50<24ms --base-latency=22ms", "no"],

@@ -45,7 +45,7 @@ await t.test("a hot row is no faster than a commit under that load", async (t) =
     t.ok(Math.round(ceiling * (curve?.cost?.totalMs?.value ?? Number.NaN)) <= 1_000, flags);
     t.equal(curve?.concurrency?.spread?.rows, Math.ceil(rate / ceiling));
     t.equal(curve?.answers?.bandwidth, "yes", "for a stated write size");
-    t.match(needs, /one flush a commit\.$/);
+    t.match(needs, /a commit takes one flush\.$/);
   }
 });
 
@@ -55,7 +55,7 @@ await t.test("a stated time is that of the request whose throughput is asked", a
     `${QUICK} --rtt 50ms --request 5updates+commit --base-latency 12ms --objective throughput@64>400tps`,
   );
   t.has(curve?.cost, { baseSource: "stated", baseMs: { value: 12 }, clients: 64 });
-  t.match(needs, /400 commits\/s spread over 4\d\+ rows/);
+  t.match(needs, /400 commits\/s spread over at least 4\d rows/);
 });
 
 await t.test("a latency that is asked beside a throughput is that of its clients", async (t) => {

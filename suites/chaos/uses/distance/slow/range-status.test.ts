@@ -16,9 +16,9 @@ for (const [objective, status, answer] of [
   ["write p50 < 14.5ms", 2, /is undecided at the nearest/],
   ["write p50 < 25ms", 0, /reaches (?!.*undecided)/],
   ["write p50 < 35.5ms", 2, /but is undecided at/],
-  ["write p50 < 50ms", 0, /passes (?!.*undecided)/],
+  ["write p50 < 50ms", 0, /reaches at least (?!.*undecided)/],
   ["write p99 < 25ms", 2, /reaches .*undecided/],
-  ["write p99 < 50ms", 2, /passes .*undecided/],
+  ["write p99 < 50ms", 2, /reaches at least .*undecided/],
 ] as const) {
   const ended = await commandHere(dir, "limits", "--from", ".", "--json", "--objective", objective);
   t.match({ ...JSON.parse(ended.out), status: ended.status }, { status, answer }, objective);

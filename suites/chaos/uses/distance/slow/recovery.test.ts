@@ -26,7 +26,7 @@ const BURST = hourOf((minute) => (minute > 10 && minute <= 15 ? 3 : 0.5));
 await t.test("the copy is behind until a burst has drained, so order counts", async (t) => {
   const dir = t.testdir(BURST);
   const { answer, recovery } = await ask(dir, `${FLAGS} 10Mbit --objective rpo<15m`);
-  t.equal(answer, "30 ms round trip: no, unless blocks are rewritten");
+  t.same([answer, recovery?.decision?.doubt], ["30 ms round trip: undecided", "rewrites"]);
   // Five minutes leave ten minutes of the link, which drain at half of it.
   t.equal(Math.round((recovery?.lag?.worstMs ?? 0) / 1_000), 25 * 60);
   t.match(recovery?.lag, { behindSince: "03/02/2026 00:10:00", worstAt: /00:3(4:59|5:00)/ });
@@ -170,9 +170,8 @@ await t.test("a yes holds on slow disks, unless their flush time is given", asyn
   const withinMs = open?.yesWithinFlushMs ?? 0;
   t.has(await decisionWith(`--flush=${withinMs}ms`), { answer: "yes" }, "the condition holds");
   t.notMatch(await decisionWith(`--flush=${withinMs + 1}ms`), { answer: "yes" });
-  t.has(await decisionOf("--rate=102MB/s"), {
-    condition: "no, unless your disks flush in under 1 ms",
-  });
+  const missed = await decisionOf("--rate=102MB/s");
+  t.same([missed?.answer, missed?.doubt, missed?.condition], ["undecided", "flush", undefined]);
   t.has(await decisionWith("--flush=1ms"), { answer: "yes" });
 });
 

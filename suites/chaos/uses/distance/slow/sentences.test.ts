@@ -17,7 +17,7 @@ for (const question of QUESTIONS.slice(0, sized({ small: 1, full: QUESTIONS.leng
     const [reason = ""] = (await ask(dir, `--distance 150mi ${question}`)).reasons;
     const inside = (form: RegExp): string => (0.999 * Number(form.exec(reason)?.[1])).toFixed(2);
     for (const again of [
-      `--distance ${inside(/holds up to about (\d+) miles/)}mi`,
+      `--distance ${inside(/holds up to (?:about|at least) (\d+) miles/)}mi`,
       `--distance 150mi --flush 1ms --base-latency ${inside(/takes under ([\d.]+) ms/)}ms`,
     ]) {
       const { curve, reasons } = await ask(dir, `${again} --points 2 ${question}`);
