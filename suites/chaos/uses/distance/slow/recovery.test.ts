@@ -62,12 +62,7 @@ await t.test(
       t.equal((await at(leastBandwidth ?? 0))?.decision?.answer, "yes");
       const below = await at(Math.round(0.98 * (leastBandwidth ?? 0)));
       const isMissed = (below?.lag?.worstMs ?? Infinity) >= (below?.boundMs ?? 0);
-      t.match(
-        below?.decision,
-        isMissed
-          ? { condition: /^no, unless blocks/ }
-          : { answer: "undecided", doubt: /burst|gap/ },
-      );
+      t.match(below?.decision, { answer: "undecided", doubt: isMissed ? "rewrites" : /burst|gap/ });
     }
     t.equal(seen.size, 2);
   },

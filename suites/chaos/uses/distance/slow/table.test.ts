@@ -218,6 +218,13 @@ for (const [seed, shape] of SEEDS.flatMap((own) => SHAPES.map((each) => [own, ea
       checkOutputs(t, answered, objectives.join(" "));
       const errors = answered.table.flatMap((row) => errorsOf(row, world, goals, answered));
       t.same(errors, [], "arithmetic agrees", { out: answered.out });
+      const forged = answered.table
+        .filter(({ spare }) => Number(spare) < -1)
+        .map((row) => errorsOf({ ...row, answer: "yes" }, world, goals, answered));
+      t.notOk(
+        forged.some((own) => !own.includes("a yes misses")),
+        "and rejects a forged yes",
+      );
       for (const row of answered.table) {
         const form = row.headline.replaceAll(/[\d.]+ m?s/g, "X");
         const isNew = !seen.has(form);
