@@ -4,7 +4,6 @@
  */
 
 import { isSimulated } from "../../harness/record/beds.ts";
-import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { Fact } from "../model/fact.ts";
 import type { Concurrency, Curve, Findings, Point } from "./curves.ts";
 import { describeSpan, endsOf } from "./flush-range.ts";
@@ -188,7 +187,7 @@ function describeBytesCounted({ isDatabase, basis }: Sweep): string {
     basis?.load?.isSizeAssumed === true
       ? ` at an assumed ${basis.load.valueBytes} bytes a write`
       : "";
-  const log = ` for the log only, which is mirrored in whole blocks of ${BLOCK_SIZE / 1_024} KiB${size && ","}`;
+  const log = ` for the log only, which is mirrored in whole disk blocks${size && ","}`;
   return (isDatabase === true ? log : "") + size;
 }
 
