@@ -51,7 +51,11 @@ function failureOf(name: Finding["check"], totals: Findings): CheckResult | unde
       verdict: "fail",
       why: `at least ${counted(halfDoneBy(totals), "write")} half done: ${facts}`,
     };
-  const ofAll = `at least ${grouped(missing)} of ${counted(acknowledged, "acknowledged write")} missing: `;
+  // A total also has the writes from before the run.
+  const part = missing > acknowledged ? "all" : `at least ${grouped(missing)} of`;
+  const earlier =
+    missing > acknowledged ? `, and ${grouped(missing - acknowledged)} earlier ones` : "";
+  const ofAll = `${part} ${counted(acknowledged, "acknowledged write")} missing${earlier}: `;
   const why = `${missing > 0 ? ofAll : ""}${facts}`;
   return own.some((finding) => hasStalled(finding, totals))
     ? { name, verdict: "fail", code: "writes-stalled", why: `new writes no longer appear: ${why}` }

@@ -56,11 +56,12 @@ function isUnfinished({ fate, answer, damage }: Reading): boolean {
   return fate === "half-done" && (!meets(answer) || damage.every(({ kind }) => kind === "changed"));
 }
 
-/** Only `files` is evidence of a missing sync, so no other remedy advises one. */
+/** @param unmirrored says that lost writes were acknowledged while nothing reached the mirror */
 export function remedyFor(
   { check, write }: Case,
   files: FilesFinding | undefined,
   survivor?: SurvivorFinding,
+  unmirrored?: string,
 ): string {
   const { readings } = write;
   const isDestroyed = readings.some((it) => it.isDestroyed && lacksOldWrites(it));
@@ -92,5 +93,6 @@ export function remedyFor(
   if (hasErrors) return survivorRemedyOf(survivor);
   if (readings.some(hasTrace))
     return "The write is stored, but not as a whole one is. Commit all its parts, or a job for them, before the reply, and take up unfinished jobs at the start.";
-  return survivor === undefined ? REMEDIES.unexplained : survivorRemedyOf(survivor);
+  if (survivor !== undefined) return survivorRemedyOf(survivor);
+  return unmirrored ?? REMEDIES.unexplained;
 }

@@ -12,6 +12,7 @@ import { checkWrites } from "../durability/read-back.ts";
 import { runTotalsOf } from "../durability/run-totals.ts";
 import { aimedValueOf, aimOf, describeAim } from "../native/aimed-crash.ts";
 import { filesFindingOf, suspectFilesOf } from "../native/lost-files.ts";
+import { checkMirror } from "../native/mirror.ts";
 import { unmetBy } from "../requests/answers.ts";
 import type { Comparison } from "../requests/comparison.ts";
 import { errorOf, hasTrace, isDoubled, isMiss, type Reading } from "../requests/readings.ts";
@@ -42,7 +43,9 @@ export function storiesOf(
   if (table === undefined || failed.length === 0) return [];
   const cases = casesOf(table, events).filter((it) => !it.isAllowed);
   const quoted = new Map(Object.entries(table.exchanges));
-  const files = filesFindingOf(events, checkWrites(operations));
+  const acknowledged = checkWrites(operations);
+  const files = filesFindingOf(events, acknowledged);
+  const [unmirrored] = checkMirror(events, acknowledged).warnings;
   const ofWrites = (["durability", "atomicity", "duplicates", "retries"] as const).flatMap(
     (check) => {
       const own = failed.includes(check) ? cases.filter((it) => it.check === check) : [];
@@ -61,7 +64,7 @@ export function storiesOf(
         sent,
         timing: timingOf(example) + aimSentenceOf(example, events) + spreadOf(own),
         reads: shownOf(write.readings).map((reading) => readOf(reading, asked)),
-        remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from)),
+        remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from), unmirrored),
         ...(ofFiles && { cause: ofFiles.advice }),
         ...linesFor([example, ...others], ofFiles),
         otherCount: others.length,
@@ -77,7 +80,7 @@ export function storiesOf(
   );
   const broken = table.comparisons.filter(({ read }) => breaksInvariant(read)).slice(0, 1);
   const totals = runTotalsOf(table, events);
-  const suspected = totals?.missing ? suspectFilesOf(events, checkWrites(operations)) : undefined;
+  const suspected = totals?.missing ? suspectFilesOf(events, acknowledged) : undefined;
   const ofTotals = totals === undefined ? [] : storiesOfTotals(totals, table, files ?? suspected);
   return [
     ...ofWrites,

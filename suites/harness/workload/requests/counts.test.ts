@@ -125,6 +125,10 @@ await t.test("an update in place is a total, also between two rows", async (t) =
     lost: 2,
     durability: /accounts.credits has moved by \+\d+, but whole writes add up to/,
   });
+  t.match(await judged(t, paying(), (store) => store.add("accounts", "credits", -400)), {
+    lost: 40,
+    durability: /: all \d+ acknowledged writes missing, and \d+ earlier ones: accounts.credits/,
+  });
   const transfer = (store: Store, amount: number) => {
     for (const [index, row] of store.rows("users").entries())
       row["balance"] = Number(row["balance"] ?? 0) + (index === 0 ? -amount : amount);

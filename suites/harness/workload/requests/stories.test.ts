@@ -130,6 +130,20 @@ await t.test(
   },
 );
 
+await t.test("a loss without any flush has that as its remedy", async (t) => {
+  const shop = new Ledger();
+  const load = await proved(t, shop, ledgerFile(BY_ID), { skipsPauses: true });
+  const record = (what: string, fields: object) =>
+    load.events.push(asRunEvent({ at: 1_000 * load.nowMs(), source: "host a", what, ...fields }));
+  record("vm", { state: "announced", boot: "1" });
+  shop.next.push([[], [201]]);
+  await load.write(1);
+  record("guest-io", { spanUs: 1_000 * load.nowMs(), bytes: 0 });
+  load.fault();
+  const { stories } = await load.judge();
+  t.match(stories, [{ remedy: /^Nothing reached the mirror .* must fsync before it replies/ }]);
+});
+
 await t.test("no reporter and no record has a secret or live markup", async (t) => {
   const markup =
     "</code></failure><img src=x onerror=alert(1)>\u001b[2J\n::error::forged\n# Title ```";
