@@ -10,7 +10,7 @@ import { type Hosts, maySave } from "./origins.ts";
 import { type Plan, Planner, unique } from "./plan.ts";
 import { renderSteps } from "./render.ts";
 import { pathOf } from "./replies.ts";
-import { NOTHING, NOTHING_DEFINED, withoutVariables } from "./text.ts";
+import { type Hide, NOTHING, NOTHING_DEFINED, withoutVariables } from "./text.ts";
 
 /** Why a kind of write is not tried. */
 export type Obstacle =
@@ -50,18 +50,32 @@ export const KINDS_MAX = 50;
 const STEPS_MAX = 12;
 const TOKEN_NAME = /^((access|auth)_?)?token$|^jwt$/i;
 
-/** @param shell a service that has `sh` */
-export function draftsOf(recording: Recording, hosts: Hosts, shell: string): Drafts {
+/**
+ * @param shell a service that has `sh`
+ * @param earlier the values that the private file has already, by their variable
+ */
+export function draftsOf(
+  recording: Recording,
+  hosts: Hosts,
+  shell: string,
+  earlier: Drafts["secrets"] = new Map(),
+): Drafts {
   const isOwn = ({ url }: Entry): boolean => hosts.has(url.origin);
   const tracer = new Tracer(succeededAmong(recording.entries.filter(isOwn)));
   const { logins, kinds } = sortWrites(tracer);
   const planner = new Planner(tracer, logins);
   const secrets = new Map<string, string>();
-  const hide = hidingIn(secrets);
+  const taken = new Set<string>();
+  const hide = hidingIn(secrets, taken);
   const render = (plan: Plan, bearer?: string): string =>
     renderSteps({ plan, hosts, secrets: tracer.secrets, hide, shell, bearer }).join("\n");
   const variables = new Set([...hosts.values()].map((it) => `@${it.variable} = ${it.url}\n`));
   const setup = [[...variables].join(""), render(planner.shared)].filter(Boolean).join("\n");
+  // The login keeps its variables, whose values the user may have corrected.
+  for (const [name, value] of [...earlier].filter(([it]) => !taken.has(it))) {
+    taken.add(name);
+    secrets.set(name, value);
+  }
   const bearer = recording.isSanitised ? bearerOf(logins.at(-1)) : undefined;
   const names = new Set<string>();
   const drafts = kinds.map((kind, index): Draft => {
@@ -98,13 +112,11 @@ function succeededAmong(entries: readonly Entry[]): readonly Entry[] {
   return served.filter((entry) => !isRefused(entry));
 }
 
-function hidingIn(secrets: Map<string, string>): (name: string, secret: string) => string {
-  const variables = new Map<string, string>();
-  const names = new Set<string>();
+function hidingIn(secrets: Map<string, string>, taken: Set<string>): Hide {
   return (name, secret) => {
-    const variable = variables.get(secret) ?? unique(name, names);
-    variables.set(secret, variable);
-    secrets.set(variable, withoutVariables(secret));
+    const value = withoutVariables(secret);
+    const variable = [...secrets].find(([, known]) => known === value)?.[0] ?? unique(name, taken);
+    secrets.set(variable, value);
     return variable;
   };
 }

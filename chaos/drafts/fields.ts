@@ -2,14 +2,15 @@
 import { unescape as decoded } from "node:querystring";
 import { isFields } from "../../harness/record/parse.ts";
 import { parseExactJson } from "../../harness/support/input/exact-json.ts";
+import { isSecretName } from "../../harness/workload/requests/syntax/credentials.ts";
 import type { Entry, FormPart } from "./har.ts";
 
 export interface Field {
-  readonly place: "path" | "query" | "header" | "body" | "file";
+  readonly place: "path" | "query" | "header" | "body" | "file" | "name";
   /** Of a path's segment, the segment before it. */
   readonly name: string;
   readonly value: string;
-  /** The keys that lead to it in JSON. Empty elsewhere. */
+  /** The keys that lead to it in JSON, and `password` for what a page asks for as one. */
   readonly keys: readonly string[];
   readonly isNumber: boolean;
 }
@@ -81,13 +82,29 @@ function leafOf(json: unknown, keys: readonly string[], outer: string): Field | 
   return { place: "body", name, value: String(value), keys, isNumber: typeof json !== "string" };
 }
 
-function treeOf(json: unknown, outer: string, keys: readonly string[] = []): Tree {
+/** A `value` beside the `name`, `key` or `type` of a secret takes that as its key. */
+function keyIn(owner: object, key: string, passwords: Entry["passwords"]): string {
+  if (passwords.has(key)) return "password";
+  if (key !== "value" || !isFields(owner)) return key;
+  const labels = [owner["name"], owner["key"], owner["type"]].filter(
+    (it) => typeof it === "string",
+  );
+  return labels.find(isSecretName) ?? key;
+}
+
+function treeOf(
+  json: unknown,
+  outer: string,
+  passwords: Entry["passwords"],
+  keys: readonly string[] = [],
+): Tree {
   const field = leafOf(json, keys, outer);
   if (field !== undefined) return { field };
   if (typeof json !== "object" || json === null) return { literal: String(json) };
   if (keys.length >= DEPTH_MAX) return { literal: "null" };
   const members = Object.entries(json).map(
-    ([key, child]) => [key, treeOf(child, outer, [...keys, key])] as const,
+    ([key, child]) =>
+      [key, treeOf(child, outer, passwords, [...keys, keyIn(json, key, passwords)])] as const,
   );
   return Array.isArray(json) ? { items: members.map(([, item]) => item) } : { members };
 }
@@ -104,12 +121,19 @@ function fieldOf(place: Field["place"], name: string, value: string): Field {
   return { place, name, value, keys: [], isNumber: false };
 }
 
-function parseValue(name: string, text: string): Value {
-  const json = jsonIn(text);
-  return json === undefined ? fieldOf("body", name, text) : { json: treeOf(json, name) };
+/** The name of a field or a member may be a secret too. */
+export function fieldOfName(name: string): Field {
+  return fieldOf("name", "", name);
 }
 
-function bodyOf({ type, body, parts }: Entry): Body {
+function bodyOf({ type, body, parts, passwords }: Entry): Body {
+  const parseValue = (name: string, text: string): Value => {
+    if (passwords.has(name)) return { ...fieldOf("body", name, text), keys: ["password"] };
+    const json = jsonIn(text);
+    return json === undefined
+      ? fieldOf("body", name, text)
+      : { json: treeOf(json, name, passwords) };
+  };
   if (parts.length > 0) {
     const fields = parts.map(({ name, value, fileName, contentType }) => ({
       name,

@@ -14,7 +14,7 @@ import { MIB, readTextSync, reasonOf } from "../../harness/support/input/text-fi
 import { readOrEmpty } from "../../harness/support/read-or-empty.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
 import { isRequestFile, SETUP_FILE } from "../../harness/workload/requests/syntax/file.ts";
-import type { Drafts } from "./drafts.ts";
+import type { Draft, Drafts } from "./drafts.ts";
 import { SAMPLE_IMAGE } from "./render.ts";
 
 export const REQUESTS_FOLDER = "requests";
@@ -86,19 +86,50 @@ export function prepareFolder(folder: string, { setup, hasLogin, drafts, secrets
     );
   makeFolder(folder);
   if (secrets.size > 0) addSecrets(folder, secrets);
-  // The drafts of an earlier recording may need its login.
-  const losesLogin = !hasLogin && readOrEmpty(setupPath).includes("### setup_login\n");
-  if (!losesLogin) writeDraft(setupPath, setup);
+  // The files of an earlier recording were proven with its login.
+  const isInUse = readdirSync(folder).some((name) => isRequestFile(name) && name !== SETUP_FILE);
+  const hadLogin = /^### setup_login\r?$/m.test(readOrEmpty(setupPath));
+  if (!hadLogin || (hasLogin && !isInUse)) writeDraft(setupPath, setup);
   const image = join(folder, SAMPLE_IMAGE);
   const texts = [setup, ...drafts.flatMap((draft) => draft.texts)];
   if (texts.some((text) => text.includes(`< ./${SAMPLE_IMAGE}`)) && !exists(image))
     replace(image, Buffer.from(PNG, "base64"), 0o666);
 }
 
+// Loaded from node_modules, since its UMD module does not work inside a bundle.
+const jsonc = (): typeof Jsonc => load("jsonc-parser") as typeof Jsonc;
+
+/** The values of the private file, by their variable. `prepareFolder` refuses a file that is wrong. */
+export function secretsIn(folder: string): Drafts["secrets"] {
+  const all: unknown = jsonc().parse(readOrEmpty(join(folder, PRIVATE_FILE)));
+  const known = isFields(all) && isFields(all[ENVIRONMENT]) ? all[ENVIRONMENT] : {};
+  return new Map(Object.entries(known).map(([name, value]) => [name, String(value)]));
+}
+
+/** The line by which a later `init` knows a file's kind of write. */
+export function headingOf({ label }: Pick<Draft, "label">): string {
+  return `# Kind: ${label}\n`;
+}
+
+/** Renames the drafts whose name a file of another kind has. */
+export function withFreeNames(drafts: readonly Draft[], folder: string): readonly Draft[] {
+  const taken = new Set<string>();
+  return drafts.map((draft) => {
+    const isOfOther = (name: string): boolean => {
+      const path = join(folder, `${name}.http`);
+      return exists(path) && !readOrEmpty(path).replaceAll("\r", "").includes(headingOf(draft));
+    };
+    let name = draft.name;
+    for (let count = 2; taken.has(name) || isOfOther(name); count += 1)
+      name = `${draft.name}-${count}`;
+    taken.add(name);
+    return { ...draft, name };
+  });
+}
+
 /** A variable that the file has already keeps its value, which the user may have corrected. */
 function addSecrets(folder: string, secrets: Drafts["secrets"]): void {
-  // Loaded from node_modules, since its UMD module does not work inside a bundle.
-  const { applyEdits, modify, parse } = load("jsonc-parser") as typeof Jsonc;
+  const { applyEdits, modify, parse } = jsonc();
   const path = join(folder, PRIVATE_FILE);
   const ignores = join(folder, ".gitignore");
   const link = [path, ignores].find((file) => exists(file) && !lstatSync(file).isFile());

@@ -5,7 +5,16 @@ import { entrancesOf } from "../../harness/servers/external/entrances/starters.t
 import { escapeControls } from "../../harness/support/input/escape.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
 import { type Draft, type Drafts, draftsOf, type Obstacle } from "./drafts.ts";
-import { isEdited, prepareFolder, removeDraft, UNPROVEN, writeDraft } from "./folder.ts";
+import {
+  headingOf,
+  isEdited,
+  prepareFolder,
+  removeDraft,
+  secretsIn,
+  UNPROVEN,
+  withFreeNames,
+  writeDraft,
+} from "./folder.ts";
 import type { Recording } from "./har.ts";
 import { hostsOf, maySave } from "./origins.ts";
 import type { WithStack } from "./stack.ts";
@@ -40,14 +49,14 @@ export async function draftFolder(recording: Recording, job: Job): Promise<Draft
   const hosts = hostsOf(recording.entries, nodes, entrance);
   const stores = storesOf(nodes);
   const shell = stores.servers[0]?.service ?? entrance?.service ?? "app";
-  const all = draftsOf(recording, hosts, shell);
+  const all = draftsOf(recording, hosts, shell, secretsIn(folder));
   const [host] = hosts.values();
   if (host === undefined || all.drafts.length === 0) throw nothingToDraft(recording, hosts.size);
   prepareFolder(folder, all);
   const results = await job.withStack(async (stack) => {
     const trial = new Trial(stack, { ...job, stores });
     for (const each of hosts.values()) await trial.untilServed(each);
-    return tryAll(all.drafts, trial, job);
+    return tryAll(withFreeNames(all.drafts, folder), trial, job);
   });
   return { results, hasLogin: all.hasLogin, foreignWrites: all.foreignWrites };
 }
@@ -105,7 +114,8 @@ function save(path: string, { text, failure }: Outcome): void {
 }
 
 /** The first way to send it that passes, or else the likeliest. */
-async function bestOf({ texts: [first = "", second] }: Draft, path: string, trial: Trial) {
+async function bestOf(draft: Draft, path: string, trial: Trial): Promise<Outcome> {
+  const [first = "", second] = draft.texts.map((text) => headingOf(draft) + text);
   const outcome: Outcome = await trial.run(first, path);
   const mayHelp = ["syntax", "write", "proof"].includes(outcome.failure?.stage ?? "");
   const other = mayHelp && second !== undefined ? await trial.run(second, path) : outcome;

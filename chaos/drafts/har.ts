@@ -4,6 +4,7 @@
  */
 import { statSync } from "node:fs";
 import { JSONParser } from "@streamparser/json";
+import { Parser } from "htmlparser2";
 import * as v from "valibot";
 import { MIB, streamText } from "../../harness/support/input/text-file.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
@@ -41,6 +42,8 @@ export interface Entry {
   readonly isPage: boolean;
   /** Empty unless it is JSON or HTML. */
   readonly reply: string;
+  /** The names of the password inputs in the recording's pages. */
+  readonly passwords: ReadonlySet<string>;
 }
 
 export interface Recording {
@@ -73,7 +76,7 @@ const ENTRY = v.object({
 });
 
 type Given = v.InferOutput<typeof ENTRY>;
-type Dated = Omit<Entry, "index"> & { readonly sentAt: number };
+type Dated = Omit<Entry, "index" | "passwords"> & { readonly sentAt: number };
 
 export function isRecording(path: string): boolean {
   return /\.har(\.gz)?$/i.test(path) && !path.includes("://");
@@ -102,10 +105,21 @@ export async function readRecording(path: string, signal?: AbortSignal): Promise
   if (count === 0) throw new UsageError(`${path} has no requests in log.entries`, RECORD_AGAIN);
   found.sort((one, other) => one.sentAt - other.sentAt);
   const entries: Entry[] = [];
-  for (const entry of found) entries.push(await withParts({ ...entry, index: entries.length }));
+  const passwords = new Set(found.flatMap(passwordInputsOf));
+  for (const entry of found)
+    entries.push(await withParts({ ...entry, passwords, index: entries.length }));
   const hasLogin = ({ headers }: Entry): boolean =>
     headers.has("cookie") || headers.has("authorization");
   return { entries, isSanitised: creator === "WebInspector" && !entries.some(hasLogin) };
+}
+
+function passwordInputsOf({ isPage, reply }: Dated): readonly string[] {
+  const names: string[] = [];
+  const onopentag = (_: string, { type, name }: Readonly<Record<string, string>>): void => {
+    if (type?.toLowerCase() === "password" && name !== undefined) names.push(name);
+  };
+  if (isPage && /password/i.test(reply)) new Parser({ onopentag }).end(reply);
+  return names;
 }
 
 async function feed(parser: JSONParser, path: string, signal?: AbortSignal): Promise<void> {

@@ -50,9 +50,9 @@ function actionOf(fields: readonly Field[]): readonly string[] {
 export function kindOf(entry: Entry, tracer: Tracer): Kind {
   const fields = isTooLong(entry) ? [] : messageOf(entry).fields;
   const isKey = (segment: Field): boolean =>
-    isKeyLike(segment.value) ||
-    tracer.secrets.has(segment.value) ||
-    tracer.makerOf(segment, entry) !== undefined;
+    [segment.value, ...segment.value.split(/[;=,]/)].some(
+      (it) => isKeyLike(it) || tracer.secrets.has(it),
+    ) || tracer.makerOf(segment, entry) !== undefined;
   const path = segmentsOf(entry.url)
     .filter(({ value }) => value !== "")
     .map((segment) => (isKey(segment) ? "*" : encodeURIComponent(segment.value)));

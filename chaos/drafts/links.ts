@@ -59,6 +59,12 @@ export function isTooLong({ body = "", parts }: Entry): boolean {
   return parts.reduce((sum, { value }) => sum + value.length, body.length) > BODY_LENGTH_MAX;
 }
 
+/** The values of its cookies, and its token. */
+function loginsSentBy({ headers }: Entry): readonly string[] {
+  const cookies = headers.get("cookie")?.match(/(?<=(?:^|[;\n])[^=;\n]*=)[^;\n]+/g) ?? [];
+  return [...cookies, ...(headers.get("authorization")?.split(" ").slice(-1) ?? [])];
+}
+
 function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
   const list = lists.get(key) ?? [];
   list.push(item);
@@ -82,7 +88,8 @@ export class Tracer {
     const visited = new Set<string>();
     for (const entry of entries) {
       visited.add(entry.url.pathname.replace(/\/$/, ""));
-      for (const [, value] of cookiesSetBy(entry)) if (isOpaque(value)) this.secrets.add(value);
+      const logins = [...cookiesSetBy(entry).map(([, value]) => value), ...loginsSentBy(entry)];
+      for (const value of logins.filter(isOpaque)) this.secrets.add(value);
       if (!isWrite(entry) || isTooLong(entry)) continue;
       this.#indexRequest(entry);
       this.#indexReply(entry, visited);

@@ -1,6 +1,6 @@
 /** Writes the steps of a plan as the requests of a `.http` file. */
 import { invariant } from "../../node/core/invariant.ts";
-import type { Part } from "./fields.ts";
+import { fieldOfName, type Part } from "./fields.ts";
 import type { Link } from "./links.ts";
 import type { Host } from "./origins.ts";
 import { linksOf, type Step } from "./plan.ts";
@@ -71,7 +71,9 @@ function urlOf(step: Step, host: Host, fill: Fill, { plan, hide }: Rendering): s
       (segment) => `/${encoded(fill(segment), hide).replace(/%(40|3A|2C)/g, decodeURIComponent)}`,
     )
     .join("");
-  const pairs = query.map((it) => `${encoded([it.name], hide)}=${encoded(fill(it), hide)}`);
+  const pairs = query.map(
+    (it) => `${encoded(fill(fieldOfName(it.name)), hide)}=${encoded(fill(it), hide)}`,
+  );
   const search = pairs.length === 0 ? "" : `?${pairs.join("&")}`;
   if (address === undefined) return `{{${host.variable}}}${path}${search}`;
   const origin = address.value.startsWith("/") ? `{{${host.variable}}}` : "";
@@ -122,7 +124,7 @@ function bodyOf(step: Step, fill: Fill, hide: Hide): readonly string[] {
   return formLines(
     body.parts.map(
       ({ name, value }) =>
-        `${encoded([name], hide)}=${encoded(piecesOf(value, fill, false), hide)}`,
+        `${encoded(fill(fieldOfName(name)), hide)}=${encoded(piecesOf(value, fill, false), hide)}`,
     ),
   );
 }
@@ -130,7 +132,7 @@ function bodyOf(step: Step, fill: Fill, hide: Hide): readonly string[] {
 function partOf(part: Part, step: Step, fill: Fill, hide: Hide): readonly string[] {
   const { name, value, contentType } = part;
   const quoted = (text: string): string => `"${text.replace(/["\n]/g, encodeURIComponent)}"`;
-  const head = `Content-Disposition: form-data; name=${quoted(plain([name], hide))}`;
+  const head = `Content-Disposition: form-data; name=${quoted(plain(fill(fieldOfName(name)), hide))}`;
   if ("json" in value || value.place !== "file")
     return [`--${BOUNDARY}`, head, "", ...bodyLines(piecesOf(value, fill, true), hide)];
   // A browser also sends a file input that was left empty.

@@ -2,7 +2,7 @@
  * Spells recorded text in a request file so that it stays text. Unescaped, a recorded `{{`, `###` or
  * `< file` would be syntax, and could send a file or a variable of the user's machine.
  */
-import type { Field, Tree, Value } from "./fields.ts";
+import { type Field, fieldOfName, type Tree, type Value } from "./fields.ts";
 
 /** Recorded text, the name of a variable, or a value that only the private file may hold. */
 export type Piece =
@@ -96,7 +96,11 @@ function ofTree(tree: Tree, fill: Fill, indent: string | undefined): readonly Pi
   const items =
     "items" in tree
       ? tree.items.map((item) => ofTree(item, fill, inner))
-      : tree.members.map(([key, item]) => [`"${inString(key)}": `, ...ofTree(item, fill, inner)]);
+      : tree.members.map(([key, item]) => [
+          ...ofLeaf(fieldOfName(key), fill),
+          ": ",
+          ...ofTree(item, fill, inner),
+        ]);
   const [open = "", close = ""] = "items" in tree ? "[]" : "{}";
   const length = items.flat().reduce((sum, it) => sum + lengthOf(it), 2 * items.length);
   // Only an outer object gets a line for each member, so that a long list stays short.

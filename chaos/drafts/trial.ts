@@ -2,6 +2,10 @@
  * Tries drafts on one throwaway stack, with the proof that a run starts with. A trial first sends two
  * writes, which show the stores that they change, and then proves the draft with a `COUNT` of each.
  */
+import { Comparison } from "../../harness/check/requests/comparison.ts";
+import { tablesOf } from "../../harness/check/requests/tables.ts";
+import { stepOf } from "../../harness/check/totals/steps.ts";
+import { strictOf, tablesIn } from "../../harness/check/totals/tables.ts";
 import type { Endpoint } from "../../harness/rig/connection.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
@@ -9,6 +13,7 @@ import { type HttpReply, HttpSender } from "../../harness/workload/clients/http.
 import { realClock } from "../../harness/workload/real-clock.ts";
 import { nextId } from "../../harness/workload/requests/ids.ts";
 import { RequestLoad, setupSentTo } from "../../harness/workload/requests/load.ts";
+import type { Lessons } from "../../harness/workload/requests/sending/lessons.ts";
 import { parseRequestFile, type RequestFile } from "../../harness/workload/requests/syntax/file.ts";
 import type { Request } from "../../harness/workload/requests/syntax/request.ts";
 import { nameOf } from "../../harness/workload/requests/syntax/roles.ts";
@@ -94,9 +99,12 @@ export class Trial {
     });
     if (failure !== undefined) return { text, failure };
     if (text === draft) return { text, failure: { stage: "store", message: "no store was found" } };
-    const unproven = await this.#withLoad(text, path, "proof", (load) =>
-      load.prove(this.#patienceMs),
-    );
+    const unproven = await this.#withLoad(text, path, "proof", async (load, file, identity) => {
+      await load.prove(this.#patienceMs);
+      const { lessons } = setupSentTo(identity) ?? {};
+      if (lessons !== undefined && !showsLastRequest(file, lessons))
+        throw new UsageError(`${file.write.at}: this request changes no store`, "Correct it.");
+    });
     return unproven === undefined ? { text } : { text, failure: unproven };
   }
 
@@ -105,7 +113,7 @@ export class Trial {
     text: string,
     path: string,
     stage: Stage,
-    use: (load: RequestLoad) => Promise<void>,
+    use: (load: RequestLoad, file: RequestFile, identity: object) => Promise<void>,
   ): Promise<Outcome["failure"]> {
     const { env, signal } = this.#setting;
     const identity = {};
@@ -116,7 +124,7 @@ export class Trial {
       const close = (): void => load.close();
       signal.throwIfAborted();
       signal.addEventListener("abort", close);
-      await use(load).finally(() => {
+      await use(load, file, identity).finally(() => {
         signal.removeEventListener("abort", close);
         close();
       });
@@ -140,6 +148,8 @@ export class Trial {
       clock: this.#clock,
       target: this.#endpoint(identity),
       probePeriodMs: PERIOD_MS,
+      // This hands out what the proof has learnt.
+      precedesRestart: true,
       options: { drainMs: this.#patienceMs },
       earlierSetup: { id: nextId(), drawn: [], replies, refusals: { statuses: [], pages: [] } },
     });
@@ -168,6 +178,22 @@ export class Trial {
       deployment: { identity, redact: this.#setting.redact },
     };
   }
+}
+
+/** The request that creates an update's subject would pass the proof alone. */
+function showsLastRequest(
+  { writes: { length } }: RequestFile,
+  { habits, totals }: Lessons,
+): boolean {
+  const reads = habits.map(({ description }) => description);
+  const tables = totals === undefined ? [] : tablesIn(totals, reads);
+  return (
+    length === 1 ||
+    strictOf(tables).some((total) => stepOf(total, length - 1) !== stepOf(total, length)) ||
+    reads
+      .flatMap((read) => tablesOf(read, reads))
+      .some((it) => new Comparison(it).tellsApart(length))
+  );
 }
 
 /** The request as it is written, without the variables, whose names differ between drafts. */

@@ -35,13 +35,15 @@ export function referenceTo(link: Link, { stepOf }: Plan): Piece {
 export function fillField(field: Field, step: Step, context: Context): readonly Piece[] {
   const { plan, secrets } = context;
   const { place, name, value } = field;
+  if (place === "name") return withoutSecrets(value, context);
   const link = step.links.get(field);
   if (link !== undefined && link.kind !== "name")
     return [value.slice(0, -link.value.length), referenceTo(link, plan)];
   const isOwn = step.isRepeated && plan.marked.has(value);
   const isKey = isUuid(value) && (place === "path" || isKeyName(name));
   // A request may have a user's name where the password, which equals it, is not meant.
-  const isRepeat = place !== "path" && place !== "header" && secrets.has(value);
+  const isRepeat =
+    secrets.has(value) && (isOpaque(value) || (place !== "path" && place !== "header"));
   const isChosen = isOwn || isKey || link !== undefined;
   if (isCredential(field) || isRepeat || (isOpaque(value) && !isChosen)) {
     const [scheme = ""] = name === "authorization" ? (/^[A-Za-z]+ +/.exec(value) ?? []) : [];
@@ -49,7 +51,8 @@ export function fillField(field: Field, step: Step, context: Context): readonly 
   }
   const takesId = isOwn && (place !== "path" || link !== undefined || step.entry.status === 201);
   if (isUuid(value)) return takesId ? [`${value.slice(0, -12)}aa`, ID] : [value];
-  const pieces = withoutSecrets(value, context);
+  const isToken = isOpaque(value) && /^[A-Za-z\d]+$/.test(value);
+  const pieces = isToken ? [{ name: "secret", secret: value }, ""] : withoutSecrets(value, context);
   return takesId ? withId(pieces) : pieces;
 }
 

@@ -58,7 +58,8 @@ export function isCredential(field: Field): boolean {
   if (place === "path" || /^(|true|false|on|off|0|1)$/.test(value)) return false;
   const isNamed = isSecretName(name) || wordsOf(name).some((word) => SECRET_WORD.test(word));
   const isKeyOfApi = place !== "body" && wordsOf(name).at(-1) === "key" && !isUuid(value);
-  return isNamed || isKeyOfApi || isPassword(field) || PASSWORD_IN_URL.test(value);
+  const isBelowSecret = field.keys.some(isSecretName) && !isWording(value);
+  return isNamed || isBelowSecret || isKeyOfApi || isPassword(field) || PASSWORD_IN_URL.test(value);
 }
 
 /** Whether a user may have typed it, and may type something else there. */

@@ -15,7 +15,7 @@ import { type Cell, gridOf } from "../../plan/vary/grid.ts";
 import { fieldMeant } from "../../plan/vary/guesses.ts";
 import type { Written } from "../../plan/vary/names.ts";
 import { profileNamed } from "../../random/draw-plan.ts";
-import { prepareRuns, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
+import { NotRunnable, prepareRuns, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
 import type { Place } from "./types.ts";
 
 type Asked = Omit<RunsAsked, "commit">;
@@ -56,7 +56,21 @@ export function hasSeveralCells(asked: Asked, { cwd }: Place): boolean {
  */
 export function prepareCells(asked: RunsAsked, place: Place): readonly ScenarioRuns[] {
   const { requestFiles = [{}] } = asked;
-  return requestFiles.flatMap((file) => prepareGrid({ ...asked, ...file }, place));
+  const refusals: NotRunnable[] = [];
+  const cells = requestFiles.flatMap((file) => {
+    try {
+      return prepareGrid({ ...asked, ...file }, place);
+    } catch (error: unknown) {
+      if (!(error instanceof NotRunnable)) throw error;
+      refusals.push(error);
+      return [];
+    }
+  });
+  const [refusal] = refusals;
+  if (refusal === undefined) return cells;
+  // A batch skips what is not runnable, and would pass without the other files.
+  const hint = "Correct that file, or move it out of the folder.";
+  throw cells.length === 0 ? refusal : new UsageError(refusal.message, hint);
 }
 
 function prepareGrid(asked: RunsAsked, place: Place): readonly ScenarioRuns[] {

@@ -104,6 +104,35 @@ await t.test("only the private file has a password or a token", async (t) => {
   t.match(shown, "ann");
 });
 
+const COOKIE = "a1f3c9e07b2d4f6a8c0e";
+const UUID = "0b5e2a1c-7d3f-4c8e-9a6b-1f2e3d4c5b6a";
+const TYPED = "Xk9!mQ2 pL7v";
+const HIDING_PLACES: Record<string, readonly [string, Partial<Exchange>]> = {
+  "a value beside its type": [TYPED, { body: { logins: [{ type: "password", value: TYPED }] } }],
+  "a password input": ["plain", { type: FORM, body: "pw=plain&title=Tea" }],
+  "the text that gets the id": ["hG7kP2xQ9mW4zR8t", { body: { title: "hG7kP2xQ9mW4zR8t" } }],
+  "a parameter of the path": [COOKIE, { line: `POST /notes;jsessionid=${COOKIE}` }],
+  "a query without a value": [COOKIE, { line: `POST /notes?${COOKIE}` }],
+  "a key of JSON": [COOKIE, { body: { seen: { [COOKIE]: true } } }],
+  "the name of a field": [COOKIE, { type: FORM, body: `${COOKIE}=1` }],
+  "a token in the path": [
+    UUID,
+    { line: `POST /${UUID}/notes`, headers: { Authorization: `Bearer ${UUID}` } },
+  ],
+};
+
+for (const [place, [secret, exchange]] of Object.entries(HIDING_PLACES))
+  await t.test(`no draft, name or label has a secret in ${place}`, async (t) => {
+    const page = '<input type="password" name="pw">';
+    const { setup, drafts } = await drafted(t, [
+      { line: "GET /", reply: page, headers: { Cookie: `theme=dark; sid=${COOKIE}` } },
+      LOGIN,
+      { line: "POST /notes", body: { title: "Tea" }, ...exchange },
+    ]);
+    t.not(drafts[0]?.texts.length ?? 0, 0);
+    t.notMatch(JSON.stringify([setup, drafts]), secret.slice(0, 12));
+  });
+
 await t.test("a sanitised export gets its header back from the login", async (t) => {
   const exchanges = [LOGIN, { line: "POST /notes", body: { title: "a" } }];
   t.match(

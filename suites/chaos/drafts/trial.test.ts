@@ -38,9 +38,12 @@ function notesApplication() {
     if (line === "POST /api/register" && user !== undefined) return [409];
     if (line === "POST /api/register") user = body;
     const isRight = body === user && isDeepStrictEqual(JSON.parse(body), LOGIN.body);
-    if (/register|login/.test(line)) return isRight ? [200, { token: "n3wT0k3nXyZ12345" }] : [401];
+    if (/register|login/.test(line))
+      return isRight
+        ? [200, { token: "n3wT0k3nXyZ12345" }]
+        : [401, `bad login ${JSON.parse(body).password}`];
     if (headers.authorization !== "Bearer n3wT0k3nXyZ12345") return [401];
-    if (line === "POST /api/search") return [200, []];
+    if (line === "POST /api/search" || line.endsWith("/preview")) return [200, []];
     lastKey += Number(line === "POST /api/notes");
     const key = line.split("/")[3] ?? String(lastKey);
     if (!line.startsWith("POST") && !notes.has(key)) return [404];
@@ -152,6 +155,36 @@ await t.test("a second init replaces only what the user has not edited", async (
   t.same(kept.map(textOf), before);
   t.match(textOf(".gitignore"), /^mine\nhttp-client/);
   t.match(textOf("delete-note.http"), "Sell milk");
+});
+
+await t.test("the creation of its subject does not prove a write", async (t) => {
+  const preview = { line: "POST /api/notes/41/preview", headers: BEARER };
+  const entries = entriesOf([REGISTER, LOGIN, CREATE, preview]);
+  const { states, out } = await init(t, t.testdir({ ".git": {} }), entries);
+  t.same(states, { "create-note": "proven", "update-note-preview": "proof" });
+  t.match(out, "this request changes no store");
+});
+
+await t.test("another recording leaves the proven files working", async (t) => {
+  const root = t.testdir({ ".git": {} });
+  const keyed = (line: string, key: string): Exchange => ({
+    ...CREATE,
+    line,
+    body: { title: "Tea", key },
+  });
+  const first = await init(
+    t,
+    root,
+    entriesOf([REGISTER, LOGIN, keyed(CREATE.line, "sk_4eC39HqLyjWDarjt")]),
+  );
+  const kept = ["setup.http", "create-note.http"];
+  const before = kept.map(first.textOf);
+  const login = { ...LOGIN, body: { user: "bob", password: "another" } };
+  const other = keyed("POST /v2/notes", "sk_9Zr5Tn1Vb7Xc3MdQ");
+  const { states, textOf } = await init(t, root, entriesOf([login, other]));
+  t.same(Object.keys(states), ["create-note-2"]);
+  t.same(kept.map(textOf), before);
+  t.match(textOf(PRIVATE_FILE), /4eC39.*9Zr5T/s);
 });
 
 await t.test("a folder of the user's own files, or no write, is refused", async (t) => {

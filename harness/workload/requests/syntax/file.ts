@@ -12,6 +12,7 @@ import { credentialsIn, namesIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { noteOnIgnored, refuseMeant } from "./ignored.ts";
 import { Inputs, SENT_INPUTS_VARIABLE, type SentInputs } from "./inputs.ts";
+import { parseJson } from "./json.ts";
 import { credentialsOf, isLogin } from "./login.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { compileReads, needsId, refuseIdleLines } from "./reads.ts";
@@ -175,7 +176,9 @@ function hideSecretsOf(sent: readonly Request[], origins: readonly Origin[]): vo
   for (const part of sent.flatMap(({ parts }) => parts)) {
     // Records name the services, so an address is no secret.
     if (part.from === "environment" && !origins.some((origin) => origin.text.includes(part.text)))
-      hide(part.text);
+      // A value for a JSON body is escaped, and an application may repeat it as it is.
+      for (const secret of [part.text, parseJson(`"${part.text}"`)])
+        if (typeof secret === "string") hide(secret);
   }
   for (const credential of credentials) hide(credential);
 }

@@ -43,6 +43,16 @@ await t.test("each file has the plan that it has alone, under its own name", asy
   t.equal(builtIn.scenarios[0]?.name, KILL, "a folder does not hide a built-in workload");
 });
 
+await t.test("one file that a scenario cannot take does not skip the others", async (t) => {
+  const write = "### write\nPOST http://cluster/\n\n{{id}}\n";
+  const place = placeIn(t, {
+    "a.http": `${write}### read\nGET http://cluster/\n`,
+    "b.http": write,
+  });
+  const flags = { out: "out", bed: "local", workload: "requests" } as const;
+  await t.rejects(readRequest([KILL, "dr/site-loss"], flags, place), /b\.http/);
+});
+
 await t.test("a run is repeated with its own file", async (t) => {
   const place = placeIn(t);
   const [, runs] = (await read(place)).scenarios;
