@@ -37,6 +37,7 @@ function rowsOfCopy(farthest: Decision, sweep: Sweep, asked: readonly Objective[
   return sweep.rttsMs.map((rttMs) => {
     const isNearer = objective !== undefined && rttMs < Math.max(...sweep.rttsMs);
     const figures = figuresOf((isNearer && judgeLagAt(rttMs, sweep, objective)) || farthest, asked);
-    return rowOf({ ...figures, level: "dr", rttMs }, sweep, 2 * Number(figures.margin) <= 1);
+    const atTwice = objective && judgeLagAt(2 * rttMs, sweep, objective);
+    return rowOf({ ...figures, level: "dr", rttMs }, sweep, atTwice?.answer !== "yes");
   });
 }

@@ -27,10 +27,11 @@ export function decideLevel(question: Question): { curve: Curve; rows: readonly 
   const measuredMs = sweep.measurements.flatMap((own) => (own.level === level ? own.setRttMs : []));
   const rows = [...new Set([...sweep.rttsMs, ...measuredMs])].map((rttMs): Row => {
     const alone = { ...question, sweep: { ...sweep, rttsMs: [rttMs] } };
-    const own = rttMs === askedRtt(sweep) ? whole : wholeCurveOf(alone, narrowed(sweep, rttMs));
-    const figures = worseFiguresOf(own, question);
-    const mayTurn = !hasRoom(figures, own, question) || (reachMs ?? Infinity) < 2 * rttMs;
-    const row = rowOf({ ...figures, level, rttMs }, sweep, mayTurn);
+    const sampled = rttMs === askedRtt(sweep) ? sweep : narrowed(sweep, rttMs);
+    const own = sampled === sweep ? whole : wholeCurveOf(alone, sampled);
+    const isTight = (it: Objective): boolean => !hasRoom({ ...alone, objectives: [it] }, sampled);
+    const mayTurn = !objectives[0] || objectives.some(isTight) || (reachMs ?? Infinity) < 2 * rttMs;
+    const row = rowOf({ ...worseFiguresOf(own, question), level, rttMs }, sweep, mayTurn);
     return { ...row, headline: row.headline + scopeOf(own, sweep, objectives) };
   });
   return { curve: withAnswers(whole, rows, sweep), rows };
@@ -87,16 +88,16 @@ function worseFiguresOf(curve: Curve, { sweep, objectives }: Question): Figures 
   return { ...after, isAfterFailover: true, why };
 }
 
-/**
- * Whether the margin covers twice the round trip. A time is taken to grow in proportion to it, less
- * the part that is known to be fixed. That needs no search, whose result comes after the answer.
- */
-function hasRoom({ objective, margin }: Figures, { cost, points }: Curve, of: Question): boolean {
-  const { metric, bound = NaN } = of.objectives.find(({ text }) => text === objective) ?? {};
+/** Whether one objective's margin covers twice the round trip. A search would end after the answer. */
+function hasRoom(of: Question, sampled: Sweep): boolean {
+  const curve = wholeCurveOf(of, sampled);
+  const { margin } = worseFiguresOf(curve, of);
+  const { metric, bound = NaN } = of.objectives[0] ?? {};
   if (metric?.kind === "throughput") return Number(margin) > 1;
+  // A time is taken to grow in proportion, less the part that is known to be fixed.
   const { timeoutMs = 0, bootMs = 0 } = of.sweep.basis?.failover ?? {};
-  const isLine = points[0]?.isPlain === true && cost?.metric === metric;
-  const baseMs = isLine ? (cost?.baseMs?.high ?? 0) : 0;
+  const isLine = curve.points[0]?.isPlain === true && curve.cost?.metric === metric;
+  const baseMs = isLine ? (curve.cost?.baseMs?.high ?? 0) : 0;
   const fixedMs = metric?.kind === "downtime" ? timeoutMs + (of.level === 2 ? bootMs : 0) : baseMs;
   return 2 * Number(margin) + fixedMs / bound > 1;
 }

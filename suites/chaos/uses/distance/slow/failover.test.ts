@@ -126,3 +126,13 @@ await t.test("a reach that is only the farthest point tried is a lower bound", a
   t.match(reasons[0], /holds up to at least 608 km/);
   t.match((await askAgain(dir, "--objective=writep50<15ms")).reasons[0], /up to about 884 km/);
 });
+
+await t.test("so does a yes whose closest objective has room, or a recovery site's", async (t) => {
+  const dir = t.testdir({});
+  const pair = "--distance 150km --samples 30 --boot-ms 1000 --request 2reads,2writes";
+  const objectives = "--objective requestp50<25ms --objective downtime<1450ms";
+  t.has(await ask(dir, `${pair} ${objectives}`), { answer: "150 km: yes on the assumed route" });
+  const copy = "--bed sim --rate 100MB/s --bandwidth 10Gbit --objective rpo<5m --distance";
+  t.has(await askAsGiven(dir, `${copy} 100km`), { answer: "100 km: yes on the assumed route" });
+  t.has(await askAsGiven(dir, `${copy} 20km`), { answer: "20 km: yes" });
+});
