@@ -63,6 +63,8 @@ const writeFigures = v.object({
   interrupted: v.number(),
   /** The reads and tables that the figures cover. */
   reads: names,
+  /** The tables that writes add to without their id. The figures do not cover them. */
+  unchecked: v.exactOptional(names),
 });
 
 /** Something other than a failover that kept the application waiting. */

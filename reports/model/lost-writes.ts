@@ -22,14 +22,15 @@ export function isFinal({ state }: WriteFigures): boolean {
 }
 
 function lostFact(writes: WriteFigures): Fact {
-  const { state, why, lost, isLowerBound, lostIds, acknowledged, reads } = writes;
+  const { state, why, lost, isLowerBound, lostIds, acknowledged, reads, unchecked } = writes;
   const label = LOST_WRITES;
   const wait = state === "pending" ? "they are read after the recovery" : "waiting for late writes";
   if (lost === null) {
     const value = isFinal(writes) ? NOT_CHECKED : `${NOT_CHECKED} yet`;
     return { label, value, detail: why ?? wait, tone: "unknown" };
   }
-  const scope = `of the last ${whole(acknowledged)} acknowledged, in ${LIST.format(reads)}`;
+  const gap = unchecked === undefined ? "" : `; not checked: ${LIST.format(unchecked)}`;
+  const scope = `of the last ${whole(acknowledged)} acknowledged, in ${LIST.format(reads)}${gap}`;
   if (lost === 0) return { label, value: "0", detail: scope, tone: "pass" };
   const example = `e.g. id ${lostIds[0]}`;
   if (!isFinal(writes)) {

@@ -66,8 +66,9 @@ export class IncidentStore {
   endReading(): void {
     for (const incident of this.#ended) {
       const { writes } = incident;
-      if (writes?.state === "pending" || writes?.state === "waiting")
-        this.note(incident, { writes: notChecked("the recording stopped first", writes) });
+      if (writes?.state !== "pending" && writes?.state !== "waiting") continue;
+      const late = writes.lost ? ", so a queue may still have held those that were missing" : "";
+      this.note(incident, { writes: notChecked(`the recording stopped first${late}`, writes) });
     }
   }
 

@@ -4,9 +4,11 @@
  */
 import { mentionsIn } from "../../../../harness/check/requests/answers.ts";
 import { messageOf } from "../../../../harness/support/errors.ts";
+import type { Look } from "../../../../harness/workload/requests/commands/look.ts";
+import { lookIn } from "../../../../harness/workload/requests/commands/perform.ts";
 import { isTracing, prove } from "../../../../harness/workload/requests/proof/proof.ts";
 import { OwnWrites } from "../../../../harness/workload/requests/read-back/own-writes.ts";
-import { awaitShown } from "../../../../harness/workload/requests/sending/drain.ts";
+import { askAll, awaitShown } from "../../../../harness/workload/requests/sending/drain.ts";
 import { Inquiry } from "../../../../harness/workload/requests/sending/inquiry.ts";
 import { noLessons } from "../../../../harness/workload/requests/sending/lessons.ts";
 import type { Reader } from "../../../../harness/workload/requests/sending/reader.ts";
@@ -21,6 +23,10 @@ export interface LiveProof {
   readonly writes: readonly Write[];
   /** Why each of the file's other reads is left out. Not empty if `reads` is. */
   readonly notes: readonly string[];
+  /** The tables that grew with the proof's writes, but hold no id. */
+  readonly unchecked: readonly string[];
+  /** A request has failed, so a later proof may get further. */
+  readonly hasFailed: boolean;
 }
 
 export function withoutTotals(file: RequestFile): RequestFile {
@@ -46,7 +52,7 @@ export async function proveLive(
   const all = newInquiries(reader);
   const leaveOut = (inquiries: readonly Inquiry[], why: (inquiry: Inquiry) => string): void => {
     for (const inquiry of inquiries.filter((it) => !notes.has(it))) {
-      notes.set(inquiry, `${inquiry.read.name} ${why(inquiry)}`);
+      notes.set(inquiry, reader.hideSecrets(`${inquiry.read.name} ${why(inquiry)}`));
       inquiry.habits.description = { ...inquiry.description, by: "total" };
     }
   };
@@ -56,14 +62,24 @@ export async function proveLive(
     ({ read }) => `needs ${read.command?.service}, in which this cluster runs no commands`,
   );
   leaveOut(await blindOf(reader, remaining(), earlier().slice(-1)), whyBlind);
+  const hasFailed = all.some(({ last }) => last?.failure);
+  const counts = remaining().filter(({ read }) => read.by === "rows");
+  const before = new Map(counts.map((inquiry) => [inquiry, lookOf(inquiry)]));
   const own = new OwnWrites(reader);
   try {
     const reads = remaining().map(({ read }) => read);
     if (reads.length > 0) await prove(reader, reader.lagMs, undefined, reads);
     await own.hold(reads.length > 0 ? earlier() : []);
+    await askAll(counts, () => own.held.slice(0, 1));
   } catch (error: unknown) {
     const [why = ""] = messageOf(error).split("\n");
-    return { reads: [], writes: [], notes: [why] };
+    return {
+      reads: [],
+      writes: [],
+      notes: [reader.hideSecrets(why)],
+      unchecked: [],
+      hasFailed: true,
+    };
   } finally {
     application.ledger.isProving = false;
     application.ledger.writes.clear();
@@ -73,11 +89,27 @@ export async function proveLive(
     () => "follows no single write",
   );
   leaveOut(all.filter(isAnonymous), () => "has no {{id}} in its reply");
+  const unchecked = [...before]
+    .flatMap(([it, look]) => grownWithoutIds(look, lookOf(it)))
+    .map(reader.hideSecrets);
+  const ofTables = unchecked.map((name) => `${name} holds no id, so it is not checked`);
   return {
     reads: remaining().map(({ read }) => read),
     writes: own.held,
-    notes: [...notes.values()],
+    notes: [...notes.values(), ...ofTables],
+    unchecked,
+    hasFailed,
   };
+}
+
+function lookOf({ last }: Inquiry): Look {
+  return (last?.reply && lookIn(last.reply)) ?? new Map();
+}
+
+function grownWithoutIds(before: Look, after: Look): readonly string[] {
+  return [...after].flatMap(([name, { rows, rowsWithIds }]) =>
+    rowsWithIds.length === 0 && rows > (before.get(name)?.rows ?? 0) ? name : [],
+  );
 }
 
 /** Forgets what an earlier proof has learnt, since a failure may have cut it short. */

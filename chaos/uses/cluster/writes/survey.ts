@@ -4,12 +4,14 @@
  */
 import { canShowHalfDone } from "../../../../harness/check/durability/atomicity.ts";
 import { impartialOf, promisedOf } from "../../../../harness/check/requests/allowances.ts";
-import { isServed } from "../../../../harness/check/requests/answers.ts";
+import { isServed, wholeOf } from "../../../../harness/check/requests/answers.ts";
+import { isStalled } from "../../../../harness/check/requests/read-state.ts";
 import {
   errorOf,
   FinalRead,
   fateOf,
   isUnanswered,
+  type Reading,
 } from "../../../../harness/check/requests/readings.ts";
 import { tablesOf } from "../../../../harness/check/requests/tables.ts";
 import { NO_CONTROLS } from "../../../../harness/record/packed-reads.ts";
@@ -17,8 +19,7 @@ import type { ReadAnswer, ReadDescription } from "../../../../harness/record/req
 import { entriesIn, Inquiry } from "../../../../harness/workload/requests/sending/inquiry.ts";
 import type { Reader } from "../../../../harness/workload/requests/sending/reader.ts";
 import { stageOf, type Write } from "../../../../harness/workload/requests/sending/write.ts";
-import type { Read } from "../../../../harness/workload/requests/syntax/request.ts";
-import { hasSharedAddress } from "./live-proof.ts";
+import { hasSharedAddress, type LiveProof } from "./live-proof.ts";
 
 /** As in a run's figures, an acknowledged write is lost if any part of it is. */
 export type Outcome =
@@ -30,15 +31,26 @@ export interface Findings {
   readonly outcomes: ReadonlyMap<Write, Outcome>;
   /** The names of the reads and tables. */
   readonly reads: readonly string[];
+  /** The tables that writes add to without their id. */
+  readonly unchecked: readonly string[];
   readonly showsHalfDone: boolean;
 }
 
 /** A run tests a listing that has stopped growing on a fresh copy of the stack. */
 const NO_COPY = { error: "a live cluster has no fresh copy" };
 
+/** A table that only old writes have reached may be filled by a job that has not run since. */
+function unlessAwaited(reading: Reading): Reading {
+  const { fate, read, comparison } = reading;
+  const isLate = read.by === "rows" && wholeOf(read).every(({ values }) => values.length === 0);
+  if (fate !== "absent" || !isLate || !isStalled(comparison)) return reading;
+  return { ...reading, fate: "unread", doubt: "only old writes have rows there so far" };
+}
+
 export class Survey {
   readonly reader: Reader;
   readonly #inquiries: readonly Inquiry[];
+  readonly #unchecked: readonly string[];
   readonly #old: readonly Write[];
   readonly #fresh: Write;
   readonly #unwritten = new Map<Inquiry, readonly ReadAnswer[]>();
@@ -49,9 +61,15 @@ export class Survey {
    * @param old the oldest writes, which show what slow work makes of a write
    * @param fresh acknowledged after the recovery. It shows that the reads still work
    */
-  constructor(reader: Reader, reads: readonly Read[], old: readonly Write[], fresh: Write) {
+  constructor(
+    reader: Reader,
+    { reads, unchecked }: LiveProof,
+    old: readonly Write[],
+    fresh: Write,
+  ) {
     this.reader = reader;
     this.#inquiries = reads.map((read) => new Inquiry(reader, read));
+    this.#unchecked = unchecked;
     this.#old = old;
     this.#fresh = fresh;
   }
@@ -74,7 +92,8 @@ export class Survey {
         writes.flatMap((write) => this.#outcomeOf(write, finals).map((it) => [write, it] as const)),
       ),
       reads: comparisons.map(({ read }) => read.name),
-      showsHalfDone: canShowHalfDone(comparisons),
+      unchecked: this.#unchecked,
+      showsHalfDone: this.#unchecked.length === 0 && canShowHalfDone(comparisons),
     };
   }
 
@@ -137,7 +156,9 @@ export class Survey {
   #outcomeOf(write: Write, finals: readonly FinalRead[]): readonly Outcome[] {
     const { length } = this.reader.application.file.writes;
     const progress = write.progress ?? { acknowledged: length, sent: length };
-    const all = finals.flatMap((read) => read.readingOf(`${write.id}`, progress));
+    const all = finals
+      .flatMap((read) => read.readingOf(`${write.id}`, progress))
+      .map(unlessAwaited);
     // A table that may lose its rows at any age, as a cache does, says nothing about a write.
     const promised = promisedOf(all, undefined);
     const readings = write.isOpen === true ? impartialOf(promised) : promised;

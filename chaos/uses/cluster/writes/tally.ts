@@ -15,8 +15,8 @@ export class Tally {
   isDue = true;
   /** A write that is older than those that were read may be lost too. */
   isLowerBound = false;
-  /** The end of the wait for the suspects. */
-  waitsUntilMs = 0;
+  /** The end of the wait for the suspects. Undefined if the next reading starts it. */
+  waitsUntilMs: number | undefined;
   readonly suspects = new Map<Write, Outcome>();
   readonly #seen = new WeakSet<Write>();
   readonly #lostIds: number[] = [];
@@ -24,7 +24,7 @@ export class Tally {
   /** Why some write stays unchecked. */
   #why: string | undefined;
   #hasUnreadOpenWrite = false;
-  #last: Omit<Findings, "outcomes"> = { reads: [], showsHalfDone: false };
+  #last: Omit<Findings, "outcomes"> = { reads: [], unchecked: [], showsHalfDone: false };
 
   constructor(incident: string) {
     this.incident = incident;
@@ -92,6 +92,7 @@ export class Tally {
       acknowledged,
       interrupted,
       reads: this.#last.reads,
+      ...(this.#last.unchecked.length > 0 && { unchecked: this.#last.unchecked }),
     };
   }
 

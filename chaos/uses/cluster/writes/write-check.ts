@@ -29,7 +29,15 @@ const CALM_MS = 1_000;
 const PAUSE_FACTOR = 3;
 /** As many old writes as a run's proof has must agree before slow work changes the yardstick. */
 const OLD_CONTROLS = 50;
-const NO_READ: LiveProof = { reads: [], writes: [], notes: ["the request file has no read"] };
+/** A proof that has failed is repeated after this long, and then ever less often. */
+const RETRY_MS = 10_000;
+const NO_READ: LiveProof = {
+  reads: [],
+  writes: [],
+  notes: ["the request file has no read"],
+  unchecked: [],
+  hasFailed: false,
+};
 
 export interface WriteCheckSetting extends ErrandSetting {
   readonly file: RequestFile;
@@ -61,6 +69,7 @@ export class WriteCheck {
   #survey: Survey | undefined;
   #isBusy = false;
   #restsUntilMs = 0;
+  #retry = { atMs: Number.POSITIVE_INFINITY, pauseMs: RETRY_MS };
 
   constructor(setting: WriteCheckSetting, listener: WriteCheckListener) {
     this.#setting = setting;
@@ -102,6 +111,8 @@ export class WriteCheck {
   disturb(): void {
     if (this.isSlow()) this.#listener.onHiddenOutage();
     this.makeWay();
+    // No queue delivers during an outage, so each wait starts again with the next reading.
+    for (const waiting of this.#tallies) waiting.waitsUntilMs = undefined;
     const tally = this.#tallies.at(-1);
     if (tally === undefined || this.#incident === undefined) return;
     tally.isDue = (this.#proof?.reads.length ?? 0) > 0;
@@ -153,6 +164,7 @@ export class WriteCheck {
   async #work(fresh: Write): Promise<void> {
     const suspects = this.#tallies.flatMap((tally) => [...tally.suspects.keys()]);
     const due = this.#tallies.find(({ isDue }) => isDue);
+    this.#isProofDue ||= this.#nowMs() >= this.#retry.atMs;
     if (!this.#isProofDue && due === undefined && suspects.length === 0) return;
     const beganAtMs = this.#nowMs();
     this.#errand ??= new Errand(this.#application, this.#setting, () =>
@@ -165,7 +177,7 @@ export class WriteCheck {
       await (this.#isProofDue ? this.#prove(errand) : this.#read(errand, fresh, due));
     } catch (error: unknown) {
       // A reply that the comparison cannot take must not end the cluster.
-      this.#abandon(`the read-back has failed: ${messageOf(error)}`);
+      this.#abandon(`the read-back has failed: ${errand.reader.hideSecrets(messageOf(error))}`);
       for (const tally of this.#tallies) tally.endWait();
     } finally {
       countRowsSince(undefined);
@@ -188,6 +200,10 @@ export class WriteCheck {
     if (reader.isClosed()) return;
     this.#proof = proof;
     this.#isProofDue = false;
+    const { pauseMs } = this.#retry;
+    const isRetried = proof.hasFailed && proof.reads.length === 0;
+    const atMs = isRetried ? reader.now() + pauseMs : Number.POSITIVE_INFINITY;
+    this.#retry = { atMs, pauseMs: isRetried ? 2 * pauseMs : RETRY_MS };
     const ids = new Set(proof.writes.map(({ id }) => id));
     this.#kept.remove([...judged, ...this.#kept.all.filter(({ id }) => ids.has(id))]);
     this.#kept.add(proof.writes);
@@ -201,13 +217,14 @@ export class WriteCheck {
       (tally) => [tally, [...tally.suspects.keys(), ...(tally === due ? kept : [])]] as const,
     );
     const beganAtMs = reader.now();
-    this.#survey ??= new Survey(reader, this.#proof?.reads ?? [], old, fresh);
+    this.#survey ??= new Survey(reader, this.#proof ?? NO_READ, old, fresh);
     const findings = await this.#survey.read(asked.flatMap(([, writes]) => writes));
     if (reader.isClosed()) return;
     this.#kept.remove(kept);
     for (const [tally, writes] of asked.filter(([it, own]) => it === due || own.length > 0)) {
       const intact = tally.take(writes, findings);
-      if (tally === due || intact.length > 0) tally.waitsUntilMs = reader.now() + drainMs;
+      if (tally === due || intact.length > 0) tally.waitsUntilMs = undefined;
+      tally.waitsUntilMs ??= reader.now() + drainMs;
       const unread = beganAtMs >= tally.waitsUntilMs ? tally.endWait() : [];
       this.#kept.add([...intact, ...unread].filter(({ isOpen }) => isOpen !== true));
     }
