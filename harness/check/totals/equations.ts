@@ -15,6 +15,8 @@ export interface Counted {
   readonly isLoose: boolean;
   /** The stage that it would have at least if no loss were allowed. */
   readonly promised: number;
+  /** Its stage when the run began. */
+  readonly initial: number;
 }
 
 /** A total, and what remains of its move once every write has its `least` stage. */
@@ -45,10 +47,18 @@ export function gainOf(total: Total, { least, most }: Counted): number {
 }
 
 /** What a total has beyond these stages of the writes, and beyond the logins and reads. */
-export function restOf(total: Total, stages: readonly number[], recorded: RecordedTotals): number {
+export function restOf(
+  total: Total,
+  writes: readonly Counted[],
+  stage: "least" | "promised",
+  recorded: RecordedTotals,
+): number {
   const requests = talliesOfRun(recorded).flatMap((tally) => tally.requests);
   const ofRequests = requests.map(([kind, succeeded]) => succeeded * stepOf(total, kind));
-  return total.moved - sumOf(ofRequests) - sumOf(stages.map((stage) => stepOf(total, stage)));
+  const ofWrites = writes.map(
+    (write) => stepOf(total, write[stage]) - stepOf(total, write.initial),
+  );
+  return total.moved - sumOf(ofRequests) - sumOf(ofWrites);
 }
 
 /** Empty for a total that says nothing once its table has slack. */
@@ -73,9 +83,8 @@ export function equationOf(
     ...writes.flatMap((write) => (write.isLoose ? [gainOf(total, write), unit] : [])),
   ].filter((gain) => gain !== 0);
   if (unit === 0 ? fewer + more > 0 : slack.length > 0 && !isAmount(total)) return [];
-  const stages = writes.map(({ least }) => least);
   const gains = groups.map(([first]) => (first === undefined ? 0 : gainOf(total, first)));
-  return [{ table, total, rest: restOf(total, stages, recorded), slack, gains }];
+  return [{ table, total, rest: restOf(total, writes, "least", recorded), slack, gains }];
 }
 
 /** By how much it is beyond its range, if that many writes of the first groups are stored. */

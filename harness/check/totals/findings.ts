@@ -81,7 +81,7 @@ function countedOf(
   // A promotion may have given up a write that was acknowledged.
   const promised = progress.acknowledged < sent.acknowledged ? most : least;
   const isLoose = stages.length === 0;
-  return { progress, ageMs, least: mayBeLost ? 0 : least, most, isLoose, promised };
+  return { progress, ageMs, least: mayBeLost ? 0 : least, most, isLoose, promised, initial: 0 };
 }
 
 /**
@@ -159,7 +159,13 @@ export function findingsOf(
       countedOf({ acknowledged, sent }, evidence.writes.get(id), settled.get(id), wholeLossMs),
     ]),
   );
-  const writes = [...counted.values()];
+  // A write of the proof that is gone has taken back what it added before the run.
+  const earlier = [...evidence.writes].flatMap(([id, known]) => {
+    const initial = known.progress.acknowledged;
+    const isKept = counted.has(id) || known.stages.includes(initial);
+    return isKept ? [] : { ...countedOf(known.progress, known, undefined, wholeLossMs), initial };
+  });
+  const writes = [...counted.values(), ...earlier];
   const openIn = (totals: readonly Total[]): readonly Counted[] =>
     writes.filter(
       (it) => it.least < it.most && !it.isLoose && totals.some((total) => gainOf(total, it) !== 0),
@@ -185,13 +191,12 @@ export function findingsOf(
       writes: 0,
       check: "atomicity",
     });
-  const promised = writes.map((write) => write.promised);
   const lacks = summed.map((it) => {
     const total = mainOf(it, recorded);
     const check = findings.find((finding) => finding.table === it)?.check;
     if (total === undefined || (check ? check !== "durability" : it.allows.partial)) return 0;
     return Math.ceil(
-      Number((-restOf(total, promised, recorded) / unitOf(total, recorded)).toFixed(2)),
+      Number((-restOf(total, writes, "promised", recorded) / unitOf(total, recorded)).toFixed(2)),
     );
   });
   return {

@@ -82,6 +82,14 @@ await t.test("a stored write without a reply hides no lost one", async (t) => {
   t.match(result.stories[0]?.sent, [{ request: /^POST http:\/\/cluster\/orders\/\d+$/ }]);
 });
 
+await t.test("lost writes of the proof are lost, and not half done", async (t) => {
+  const result = await judged(t, new Store(), (store) => {
+    for (const table of ["orders", "lines"]) store.rows(table).splice(0);
+    for (let count = 0; count < 100; count += 1) store.interrupt();
+  });
+  t.match(result, { durability: FAILS, atomicity: /^pass/, duplicates: /^pass/ });
+});
+
 await t.test("a copy does not make up for a loss", async (t) => {
   const result = await judged(
     t,
