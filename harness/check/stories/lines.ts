@@ -167,7 +167,8 @@ export function linesFor(cases: readonly Case[], files: FilesFinding | undefined
       : undefined;
   // A table that loses old writes too explains why the others have more.
   const isOfAge = cases.every((it) => it.write.readings.filter(isMiss).every(lacksOldWrites));
-  if (check === "atomicity" && files === undefined && !(isOfAge && write.readings.some(isMiss))) {
+  const isUnsynced = files !== undefined && cases.every(({ ageMs }) => ageMs !== undefined);
+  if (check === "atomicity" && !isUnsynced && !(isOfAge && write.readings.some(isMiss))) {
     if (undone !== undefined) return { undone };
     return allowing(
       "# @allow partial",
