@@ -84,6 +84,19 @@ function countedOf(
   return { progress, ageMs, least: mayBeLost ? 0 : least, most, isLoose, promised, initial: 0 };
 }
 
+/** A write of the proof that is gone has taken back what it added before the run. */
+function goneFrom(
+  evidence: Evidence,
+  ofRun: ReadonlyMap<string, Counted>,
+  wholeLossMs: number | undefined,
+): readonly Counted[] {
+  return [...evidence.writes].flatMap(([id, known]) => {
+    const initial = known.progress.acknowledged;
+    const isKept = ofRun.has(id) || known.stages.includes(initial);
+    return isKept ? [] : { ...countedOf(known.progress, known, undefined, wholeLossMs), initial };
+  });
+}
+
 /**
  * A table keeps the rows that no write accounts for. One that varies gains a row with each write.
  * @param from it must not fall at any tally from this one on
@@ -159,13 +172,7 @@ export function findingsOf(
       countedOf({ acknowledged, sent }, evidence.writes.get(id), settled.get(id), wholeLossMs),
     ]),
   );
-  // A write of the proof that is gone has taken back what it added before the run.
-  const earlier = [...evidence.writes].flatMap(([id, known]) => {
-    const initial = known.progress.acknowledged;
-    const isKept = counted.has(id) || known.stages.includes(initial);
-    return isKept ? [] : { ...countedOf(known.progress, known, undefined, wholeLossMs), initial };
-  });
-  const writes = [...counted.values(), ...earlier];
+  const writes = [...counted.values(), ...goneFrom(evidence, counted, wholeLossMs)];
   const openIn = (totals: readonly Total[]): readonly Counted[] =>
     writes.filter(
       (it) => it.least < it.most && !it.isLoose && totals.some((total) => gainOf(total, it) !== 0),

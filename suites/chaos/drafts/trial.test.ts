@@ -41,7 +41,7 @@ function notesApplication() {
     if (/register|login/.test(line))
       return isRight
         ? [200, { token: "n3wT0k3nXyZ12345" }]
-        : [401, `bad login ${JSON.parse(body).password}`];
+        : [401, `bad login ${(JSON.parse(body) as { password: string }).password}`];
     if (headers.authorization !== "Bearer n3wT0k3nXyZ12345") return [401];
     if (line === "POST /api/search" || line.endsWith("/preview")) return [200, []];
     lastKey += Number(line === "POST /api/notes");
