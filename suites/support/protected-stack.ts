@@ -99,7 +99,7 @@ export async function withProtected(
   flags = "",
 ): Promise<void> {
   const stack = new ProtectedStack(folder);
-  t.match(await stack.init(flags), /The\s+protected\s+copy\s+starts\s+empty/);
+  t.match(await stack.init(flags), /protected\s+copy\s+starts\s+empty/);
   try {
     await stack.compose("build controller");
     await use(stack);
