@@ -149,6 +149,10 @@ async function requireRoom(
 }
 
 function tooFew(reader: Reader, { read, last }: Inquiry, shown: number, all: number): HarnessError {
+  if (last?.reply === null) {
+    const why = `${read.at}: the read stopped replying before any fault`;
+    return refusal(reader, why, [last], "The services' logs are in the run folder.");
+  }
   if (shown <= 1 && read.by !== "listing") {
     const why = `${read.at}: each write replaces the one before, but this read asks for one write`;
     const hint =

@@ -124,3 +124,12 @@ await t.test("a listing that the load may have made too long is unknown", async 
     t.match(await load.judge(), { reads: /^unknown: .*out of memory.*may have grown too long/ });
   }
 });
+
+await t.test("a read that stops replying in the proof is no overwritten value", async (t) => {
+  const shop = new Shop();
+  shop.handle = ({ line }, usual) =>
+    line.startsWith("GET") && shop.orders.length > 3 ? null : usual();
+  await t.rejects(proved(t, shop, fileOf(BY_NUMBER), { skipsPauses: true }), {
+    message: /the read stopped replying before any fault/,
+  });
+});
