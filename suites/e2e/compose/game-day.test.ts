@@ -25,7 +25,10 @@ async function play(t: Test, day: GameDay): Promise<void> {
   t.ok(await card(page, /^applicationserving/));
   await confirm(page, "Kill host a");
   t.ok(await shows(page, "vm1", "on host b"));
-  t.ok(await card(page, /^lost writes0in \d incident/));
+  t.has(await day.checked("kill-host of a"), { writes: { lost: 0, halfDone: 0 } });
+  t.comment(await stack.faultline("status"));
+  // A busy machine may add an incident before the reads are tested, which stays unchecked.
+  t.ok(await card(page, /^lost writes(0in|none found)/));
   t.ok(await card(page, /^last downtime.*after kill-host of a/));
   t.same(await day.lostBySql(), []);
   t.match(await (await fetch(`${origin}/metrics`)).text(), 'faultline_lost_writes{vm="vm1"} 0');
