@@ -36,6 +36,7 @@ await t.test("the data of a truncated disk comes back from the peer", options, a
   });
   const events: string = readFileSync(join(cwd, ".faultline/runs/latest/events.ndjson"), "utf8");
   t.match(events, /"source":"host a","what":"alert","code":"(torn|bad)-block"/, "a finds the cut");
-  t.match(events, /"source":"host b","what":"resync".*"state":"done"/, "b resyncs it");
+  // Either b resyncs a, or a has become the current copy, and first fetches the blocks from b.
+  t.match(events, /"what":"resync".*"state":"done"/, "the copies are equal again");
   t.notMatch(events, /accepted as torn|"code":"forced/);
 });
