@@ -10,7 +10,7 @@ import { inProject } from "../../support/stacks.ts";
 const options = { skip, timeout: 600_000 };
 t.setTimeout(3 * options.timeout);
 
-const INPUTS = "--guest ./compose.yml#notes --workload ./requests.http";
+const RUN = "run ./any-time.yaml --guest ./compose.yml#notes --workload ./requests.http";
 
 function project(t: Test): string {
   const cwd = t.testdir();
@@ -19,13 +19,13 @@ function project(t: Test): string {
   return cwd;
 }
 
-async function run(cwd: string, flags: string, scenario = "any-time"): Promise<string> {
-  const { status, out, err } = await inProject(cwd, `run ./${scenario}.yaml ${INPUTS} ${flags}`);
+async function run(cwd: string, flags: string): Promise<string> {
+  const { status, out, err } = await inProject(cwd, `${RUN} ${flags}`);
   return `${status}: ${out} ${err}`.replaceAll(/\s+/g, " ");
 }
 
 await t.test("SQLite's default mode loses a commit in a bound folder", options, async (t) => {
-  const result = await run(project(t), "--workload-option drainMs=1s --rate 2", "three-times");
+  const result = await run(project(t), "--workload-option drainMs=1s --rate 2 --failovers 3");
   t.match(result, /^1: .*lacked the deletion of notes\.db-journal\. .*synchronous=EXTRA/);
   t.notMatch(result, "outside every volume");
 });
