@@ -64,7 +64,12 @@ export function storiesOf(
         sent,
         timing: timingOf(example) + aimSentenceOf(example, events) + spreadOf(own),
         reads: shownOf(write.readings).map((reading) => readOf(reading, asked)),
-        remedy: remedyFor(example, files, survivorFindingOf(events, hit?.span.from), unmirrored),
+        remedy: remedyFor(
+          example,
+          files,
+          survivorFindingOf(events, hit?.span.from ?? write.attempts[0]?.invokedAt),
+          unmirrored,
+        ),
         ...(ofFiles && { cause: ofFiles.advice }),
         ...linesFor([example, ...others], ofFiles),
         otherCount: others.length,

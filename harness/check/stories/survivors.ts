@@ -19,17 +19,18 @@ const QUOTED_MAX = 2;
 
 /**
  * Undefined if the service that gets the writes has crashed, or the record does not name it.
- * @param faultAt the start of the fault that hit the write
+ * @param at the start of the fault that hit the write, or else the time at which it was sent
  */
 export function survivorFindingOf(
   events: readonly RunEvent[],
-  faultAt: Micros | undefined,
+  at: Micros | undefined,
 ): SurvivorFinding | undefined {
   const { service, at: loadAt = 0 } = eventsNamed(events, "write-receiver").at(-1) ?? {};
-  if (service === undefined || faultAt === undefined) return undefined;
   const spans = faultSpansOf(events);
+  const faultAt = spans.findLast(({ from }) => at !== undefined && from <= at)?.from;
+  if (service === undefined || faultAt === undefined) return undefined;
   const endAt = eventsNamed(events, "teardown")[0]?.at ?? Number.POSITIVE_INFINITY;
-  const exits = eventsNamed(events, "exit").filter(({ at }) => at >= faultAt && at < endAt);
+  const exits = eventsNamed(events, "exit").filter((it) => it.at >= faultAt && it.at < endAt);
   const crashed = new Set(exits.map(({ process }) => process));
   if (crashed.has(service)) return undefined;
   const until = spans.find(({ from }) => from > faultAt)?.from ?? endAt;
