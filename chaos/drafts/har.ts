@@ -90,6 +90,8 @@ export async function readRecording(path: string, signal?: AbortSignal): Promise
   const parser = new JSONParser({
     paths: ["$.log.entries.*", "$.log.creator.name"],
     keepStack: false,
+    // Without it, each escape in a reply adds a string.
+    stringBufferSize: MIB,
   });
   parser.onValue = ({ key, value }) => {
     if (key === "name") {
