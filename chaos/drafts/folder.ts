@@ -13,7 +13,7 @@ import { isFields } from "../../harness/record/parse.ts";
 import { MIB, readTextSync, reasonOf } from "../../harness/support/input/text-file.ts";
 import { readOrEmpty } from "../../harness/support/read-or-empty.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
-import { isRequestFile, SETUP_FILE } from "../../harness/workload/requests/syntax/file.ts";
+import { isWriteFile, SETUP_FILE } from "../../harness/workload/requests/syntax/file.ts";
 import type { Draft, Drafts } from "./drafts.ts";
 import { SAMPLE_IMAGE } from "./render.ts";
 
@@ -79,7 +79,7 @@ export function prepareFolder(folder: string, { setup, hasLogin, drafts, secrets
   const setupPath = join(folder, SETUP_FILE);
   if (exists(folder) && !lstatSync(folder).isDirectory())
     throw new UsageError(`${folder} exists, and is no folder`, "Move it away.");
-  if (exists(folder) && !exists(setupPath) && readdirSync(folder).some(isRequestFile))
+  if (exists(folder) && !exists(setupPath) && readdirSync(folder).some(isWriteFile))
     throw new UsageError(
       `${folder} has request files, which a new ${SETUP_FILE} would change`,
       "Move the folder away, and add your files to the new one afterwards.",
@@ -87,7 +87,7 @@ export function prepareFolder(folder: string, { setup, hasLogin, drafts, secrets
   makeFolder(folder);
   if (secrets.size > 0) addSecrets(folder, secrets);
   // The files of an earlier recording were proven with its login.
-  const isInUse = readdirSync(folder).some((name) => isRequestFile(name) && name !== SETUP_FILE);
+  const isInUse = readdirSync(folder).some(isWriteFile);
   const hadLogin = /^### setup_login\r?$/m.test(readOrEmpty(setupPath));
   if (!hadLogin || (hasLogin && !isInUse)) writeDraft(setupPath, setup);
   const image = join(folder, SAMPLE_IMAGE);

@@ -9,7 +9,7 @@ import { cellName, fileSettingOf, type Variation } from "../../../harness/record
 import { messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { findWorkload, loadWorkload } from "../../../harness/workload/registry.ts";
-import { isRequestFile, SETUP_FILE } from "../../../harness/workload/requests/syntax/file.ts";
+import { isWriteFile, SETUP_FILE } from "../../../harness/workload/requests/syntax/file.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 export const NAME_ONE_FILE = "Give one of its files as --workload.";
@@ -50,10 +50,7 @@ function namesIn(folder: string, typed: string): readonly string[] {
 }
 
 function requestFilesIn(folder: string, typed: string): readonly string[] {
-  // Editors and macOS leave hidden files such as `.#order.http` and `._order.http`.
-  const names = namesIn(folder, typed).filter(
-    (name) => isRequestFile(name) && name !== SETUP_FILE && !name.startsWith("."),
-  );
+  const names = namesIn(folder, typed).filter(isWriteFile);
   if (names.length === 0) {
     const hint = `Put a .http file for each kind of write into it, beside any ${SETUP_FILE}.`;
     throw new UsageError(`${typed} has no request file with a write`, hint);

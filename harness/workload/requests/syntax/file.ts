@@ -51,6 +51,11 @@ export function isRequestFile(workload = ""): boolean {
 /** Every other request file in its folder starts with its variables and requests. */
 export const SETUP_FILE = "setup.http";
 
+/** Whether a folder's entry gets a run. Editors and macOS leave hidden files such as `._a.http`. */
+export function isWriteFile(name: string): boolean {
+  return isRequestFile(name) && name !== SETUP_FILE && !name.startsWith(".");
+}
+
 const loaded = new Map<string, RequestFile>();
 
 /**
