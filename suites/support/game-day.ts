@@ -53,9 +53,9 @@ export class GameDay {
     return JSON.parse(await this.stack.faultline("status --json")) as ClusterStatus;
   }
 
-  /** It outlasts the wait for late writes. */
+  /** It outlasts the wait for late writes, and the proof in an emulated VM. */
   async until<Value>(read: (status: ClusterStatus) => Value): Promise<NonNullable<Value>> {
-    for (const end = Date.now() + 180_000; Date.now() < end; ) {
+    for (const end = Date.now() + 480_000; Date.now() < end; ) {
       const value = read(await eventually(() => this.status()));
       if (value) return value;
       await pause(1_000);

@@ -3,7 +3,7 @@ import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { GameDay } from "../../support/game-day.ts";
 
-const OPTIONS = { skip, timeout: 600_000 };
+const OPTIONS = { skip, timeout: 1_200_000 };
 const WHOLE = "--guest ./compose.yml";
 const DATABASE = "--guest ./compose.yml#db";
 const CASES = [
