@@ -11,6 +11,7 @@ export interface ReplyValue {
   /**
    * Such as `$.lines[*].sku` in JSON, `/html/body/p/text()` in HTML, `body/line` in text, or
    * `"orders"[*].state` in a `COUNT`. The sum of several numbers at one path is at `….sum()`.
+   * In the history, a key of a reply is a number such as `["#7"]`, unless the result names its path.
    */
   readonly path: string;
   /**

@@ -7,8 +7,9 @@ import {
   wholeOf,
 } from "../../../check/requests/answers.ts";
 import { Comparison } from "../../../check/requests/comparison.ts";
-import { stepOfTable } from "../../../check/requests/tables.ts";
+import { isIgnored, stepOfTable } from "../../../check/requests/tables.ts";
 import { countsOf } from "../../../check/shared/stats.ts";
+import { coverageOfRead } from "../../../check/writes/coverage.ts";
 import { mapAnswers, packReads } from "../../../record/packed-reads.ts";
 import type {
   ReadAnswer,
@@ -26,6 +27,9 @@ import type { Reader } from "../sending/reader.ts";
 import type { Write } from "../sending/write.ts";
 import type { Writer } from "../sending/writer.ts";
 import type { ReadBack } from "./final-reads.ts";
+
+/** One step of a JSON path that names a key. */
+const KEY = /\.[\w-]+(?![\w(-])|\["(?:[^"\\]|\\.)*"\]/g;
 
 export function recordOf(
   done: ReadBack,
@@ -53,7 +57,7 @@ export function recordOf(
           ({ answer }) => latest?.findingOf(answer).damage.map(({ path }) => path) ?? [],
         ) ?? [],
       );
-    return withoutTexts(withoutOwnValues(read), new Set(differing));
+    return withoutKeys(withoutTexts(withoutOwnValues(read), new Set(differing)), differing);
   });
   const { writes } = reader.application.file;
   return {
@@ -143,4 +147,26 @@ function withoutTexts(read: ReadDescription, differing: ReadonlySet<string>): Re
     const isUsual = references.has(answer) || (isServed(answer) && answer.isUndone);
     return { ...(isUsual ? outline : answer), values: answer.values.map(numbered) };
   });
+}
+
+/** An object's keys may be data, such as names. Numbers them, except in paths that the result names. */
+function withoutKeys(read: ReadDescription, differing: readonly string[]): ReadDescription {
+  if (read.by === "rows") return read;
+  const { restless = [], growing = [], passing = [] } = read.notes;
+  const { varying, ignored } = coverageOfRead(read, [new Comparison(read)], [], undefined);
+  const named = [...new Set([differing, varying, ignored, restless, growing, passing].flat())];
+  const steps = new Map<string, string>();
+  const numbered = (key: string, offset: number, path: string): string => {
+    const outer = path.slice(0, offset) + key;
+    const isNamed = (): boolean => named.some((name) => isIgnored(name, [outer]));
+    const step = steps.get(outer) ?? (isNamed() ? key : `["#${steps.size + 1}"]`);
+    steps.set(outer, step);
+    return step;
+  };
+  return mapAnswers(read, (answer) => ({
+    ...answer,
+    values: answer.values.map((it) =>
+      it.path.startsWith("$") ? { ...it, path: it.path.replace(KEY, numbered) } : it,
+    ),
+  }));
 }

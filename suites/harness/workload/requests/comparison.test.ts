@@ -276,6 +276,17 @@ await t.test("the record grows by little more than an index for each write", asy
   t.ok(many - few < 100 * 20, `${few} and ${many} characters`);
 });
 
+await t.test("the record keeps a reply's keys only where they show a difference", async (t) => {
+  const shop = new Orders();
+  const show = shop.show.bind(shop);
+  shop.show = (order) => ({ ...show(order), staff: { ann: 1, "bob@example.com": { on: true } } });
+  const { history, stories } = await after((order) => order.lines.splice(0), [201], shop);
+  const { values } = history.lines.at(-1).details.readBack;
+  t.match(JSON.stringify(values), /"\$\.lines"/);
+  t.notMatch(JSON.stringify(values), /staff|ann|bob@/);
+  t.match(stories[0]?.reads[0]?.differences, [/^`\$\.lines` has 0 items/]);
+});
+
 await t.test("a read that has lost what it once showed names its service", async (t) => {
   const shop = new Ledger();
   const load = await proved(t, shop, ledgerFile(BY_ID).replace("cluster/ledger", "mail/ledger"), {
