@@ -7,8 +7,8 @@ import { textOf } from "../../history/reply-excerpt.ts";
 import type { Exchange } from "../sending/exchange.ts";
 import { clipped, partsOf } from "../sending/quotes.ts";
 import type { Reader } from "../sending/reader.ts";
-import { SEE_REFERENCE } from "../syntax/mistake.ts";
 
+const SEE_REFERENCE = "See docs/reference/http-files.md.";
 /** JSON has no spaces at which a terminal report could wrap it. */
 const LONG_WORD = /\S{60}(?=\S)/g;
 

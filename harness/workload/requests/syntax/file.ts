@@ -1,7 +1,7 @@
 /**
  * Reads a request file: a `.http` file with which a user tests their own application. It has a
  * write that stores `{{id}}`, reads that find the id again, and the setup requests that they
- * need, such as a login. Other requests are ignored. See docs/reference/http-files.md.
+ * need, such as a login. Other requests are ignored. See docs/reference/http-syntax.md.
  */
 
 import { readFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /** A line of a `.http` request file with its position, and the error that points at one. */
 import { HarnessError } from "../../../support/errors.ts";
 
-export const SEE_REFERENCE = "See docs/reference/http-files.md.";
+const SEE_REFERENCE = "See docs/reference/http-syntax.md.";
 
 export interface Line {
   readonly text: string;
