@@ -89,11 +89,11 @@ function selfOf(file: ProcessFile): Self {
   const base = { cluster: file.cluster, secret: readSecret(file.secretFile) };
   switch (file.role) {
     case "host":
-      return { ...base, role: file.role, name: file.host, series: true };
+      return { ...base, role: file.role, name: file.host };
     case "quorum":
       return { ...base, role: file.role, name: file.service };
     case "switch":
-      return { ...base, role: file.role, name: file.switch, series: true };
+      return { ...base, role: file.role, name: file.switch };
     case "pool":
       return { ...base, role: "host", name: file.name };
   }

@@ -4,17 +4,7 @@
  * address, since behind a proxy all peers share one.
  */
 import { timingSafeEqual } from "node:crypto";
-import {
-  type Check,
-  flag,
-  isRecord,
-  name,
-  oneOf,
-  orAbsent,
-  orNull,
-  randomId,
-  shape,
-} from "./checks.ts";
+import { type Check, isRecord, name, oneOf, orNull, randomId, shape } from "./checks.ts";
 import { jsonOf, type Parsed, refuse } from "./parsed.ts";
 
 /** Incremented when frames change meaning. Both sides must have the same version. */
@@ -35,8 +25,6 @@ export interface Hello {
   readonly path: string | null;
   /** The run's secret: 32 hexadecimal digits. Never logged. */
   readonly secret: string;
-  /** The sender accepts a series of frames (series.ts). A host need not. */
-  readonly series?: boolean | undefined;
 }
 
 const hello: Check<Hello> = shape<Hello>({
@@ -45,11 +33,10 @@ const hello: Check<Hello> = shape<Hello>({
   name,
   path: orNull(name),
   secret: randomId,
-  series: orAbsent(flag),
 });
 
-export function encodeHello({ cluster, role, name: own, path, secret, series }: Hello): string {
-  const sender = { cluster, role, name: own, path, secret, series };
+export function encodeHello({ cluster, role, name: own, path, secret }: Hello): string {
+  const sender = { cluster, role, name: own, path, secret };
   return JSON.stringify({ hello: 1, protocol: PROTOCOL_VERSION, ...sender });
 }
 
@@ -67,9 +54,8 @@ export function parseHello(text: string): Parsed<Hello> {
   if (value["protocol"] !== PROTOCOL_VERSION) return refuse(OTHER_VERSION);
   const wrong = hello(frame);
   if (wrong !== null) return refuse(`wrong field ${wrong}`);
-  const { cluster, role, name: peer, path, secret, series } = frame as unknown as Hello;
-  const known = { cluster, role, name: peer, path, secret };
-  return { ok: true, value: series === true ? { ...known, series } : known };
+  const { cluster, role, name: peer, path, secret } = frame as unknown as Hello;
+  return { ok: true, value: { cluster, role, name: peer, path, secret } };
 }
 
 /** As `parseHello`, but refuses a sender from another run or cluster. */

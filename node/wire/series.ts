@@ -20,8 +20,6 @@ type Member = Extract<LanFrame, { readonly session: number }>;
 export interface LanCodec<Frame> {
   /** As few messages as the frames' order allows. */
   encode(frames: readonly Frame[]): readonly Uint8Array[];
-  /** For a peer whose handshake does not offer `series`. */
-  encodeAlone(frame: Frame): readonly Uint8Array[];
   /** Accepts a series or a single frame. */
   parse(bytes: Uint8Array): Parsed<readonly Frame[]>;
 }
@@ -46,7 +44,6 @@ function codecOf<Frame extends LanFrame>(
   parseAlone: (bytes: Uint8Array) => Parsed<Frame>,
 ): LanCodec<Frame> {
   return {
-    encodeAlone,
     encode(frames) {
       const messages: Uint8Array[] = [];
       for (let at = 0, first = frames[0]; first !== undefined; first = frames[at]) {

@@ -10,7 +10,7 @@ import type { PoolFile, PoolLink } from "../../ports/process-file.ts";
 import { PEER_FRAME_BYTES_MAX } from "../../wire/envelope.ts";
 import { mapParsed, type Parsed, refuse } from "../../wire/parsed.ts";
 import { parsePoolMessage } from "../../wire/pool.ts";
-import { parseFromSwitch } from "../../wire/switch.ts";
+import { FROM_SWITCH } from "../../wire/series.ts";
 import type { RoleOptions } from "../shared/control/running-process.ts";
 import { startDialler } from "../shared/net/dialler.ts";
 import { listenersOf, listenWithHandshake } from "../shared/net/handshake-server.ts";
@@ -20,7 +20,9 @@ interface Options extends RoleOptions<PoolFile> {
   readonly dispatch: (event: PoolEvent) => void;
 }
 
-const isSwitch = ({ channel }: PoolLink): boolean => channel === "lan";
+type End = Pick<PoolLink, "channel" | "peer">;
+
+const isSwitch = ({ channel }: End): boolean => channel === "lan";
 
 export class PoolLinks {
   readonly #options: Options;
@@ -83,10 +85,13 @@ export class PoolLinks {
     this.#connections += 1;
     const link = openLink({
       message: (bytes) => {
-        const parsed = this.#parse(end, bytes);
-        if (parsed.ok) return dispatch(parsed.value);
-        reporter.mark(`bad frame from ${end.peer}: ${parsed.why}`);
-        return link.close();
+        const events = parsePoolEvents(end, bytes);
+        if (events.ok) {
+          for (const event of events.value) dispatch(event);
+          return;
+        }
+        reporter.mark(`bad frame from ${end.peer}: ${events.why}`);
+        link.close();
       },
       closed: () => {
         if (this.to(end.peer) === link) this.#open.delete(end.peer);
@@ -99,15 +104,14 @@ export class PoolLinks {
         : { kind: "connected", peer: end.peer },
     );
   }
+}
 
-  #parse(end: PoolLink, bytes: Uint8Array): Parsed<PoolEvent> {
-    const { peer } = end;
-    return isSwitch(end)
-      ? mapParsed(parseFromSwitch(bytes), (frame) => ({
-          kind: "switch-frame",
-          switch: peer,
-          frame,
-        }))
-      : mapParsed(parsePoolMessage(bytes), (message) => ({ kind: "message", peer, message }));
-  }
+/** The events of one message. That of a switch can be a series of frames. */
+export function parsePoolEvents(end: End, bytes: Uint8Array): Parsed<readonly PoolEvent[]> {
+  const { peer } = end;
+  return isSwitch(end)
+    ? mapParsed(FROM_SWITCH.parse(bytes), (frames) =>
+        frames.map((frame) => ({ kind: "switch-frame", switch: peer, frame })),
+      )
+    : mapParsed(parsePoolMessage(bytes), (message) => [{ kind: "message", peer, message }]);
 }

@@ -27,7 +27,7 @@ await t.test("`logged` leaves before the next frame to the peer, or a close", as
 
 await t.test("a switch's receipt leaves with its next frame", async (t) => {
   const sent: string[] = [];
-  const link = { takesSeries: true, send: (text: string) => sent.push(text), flush: () => null };
+  const link = { send: (text: string) => sent.push(text), flush: () => null };
   const codec = { encode: (frames: string[]) => [frames.join()] };
   const sender = createLanSender<string>(link as never, codec as never);
   sender.sendLater("taken");

@@ -135,8 +135,7 @@ function handshake(
       end(hello.ok ? "connected" : "unanswered");
       if (!hello.ok) return options.wrongPeer(hello.why);
       if (isIP(options.endpoint.address) === 0) closeWhenDead(socket, carrier);
-      const { series } = hello.value;
-      options.connected((handlers) => createLink({ socket, carrier, series }, "binary", handlers));
+      options.connected((handlers) => createLink({ socket, carrier }, "binary", handlers));
     });
   }
 }

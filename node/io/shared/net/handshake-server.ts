@@ -137,7 +137,7 @@ function handshake(
     socket.off("data", onData);
     ws.off("error", onError);
     ws.send(encodeHello({ ...options.self, path: hello.value.path }));
-    const carried = { socket: ws, carrier: socket, series: hello.value.series };
+    const carried = { socket: ws, carrier: socket };
     options.connected(hello.value, (handlers) => createLink(carried, options.kind, handlers));
   });
 }

@@ -16,10 +16,7 @@ export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>) {
     if (frames.length === 0) return;
     const due = frames;
     frames = [];
-    const messages = link.takesSeries
-      ? codec.encode(due)
-      : due.flatMap((frame) => codec.encodeAlone(frame));
-    for (const message of messages) link.send(message);
+    for (const message of codec.encode(due)) link.send(message);
     link.flush();
   }
 

@@ -29,8 +29,6 @@ export interface LinkHandlers {
 }
 
 export interface Link {
-  /** The peer's handshake said that it accepts several frames in one message (wire/series.ts). */
-  readonly takesSeries: boolean;
   /**
    * Best effort: dropped if the connection is closed. Buffered until `flush` or the end of the
    * event loop turn.
@@ -53,15 +51,13 @@ export type MessageKind = "binary" | "text";
 export interface Carried {
   readonly socket: WebSocket;
   readonly carrier: Socket;
-  /** From the peer's handshake; see `Link.takesSeries`. */
-  readonly series?: boolean | undefined;
 }
 
 /**
  * Wraps a socket. Call it in the turn that completes the handshake, so that no message is missed.
  */
 export function createLink(
-  { socket, carrier, series = false }: Carried,
+  { socket, carrier }: Carried,
   kind: MessageKind,
   handlers: LinkHandlers,
 ): Link {
@@ -103,7 +99,6 @@ export function createLink(
     handlers.closed();
   });
   return {
-    takesSeries: series,
     send(data) {
       if (!isOpen) return;
       if (!isCorked) {

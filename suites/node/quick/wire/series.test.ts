@@ -8,17 +8,16 @@ import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import t from "tap";
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
+import { parsePoolEvents } from "../../../../node/io/pool/pool-links.ts";
 import { createLanSender } from "../../../../node/io/shared/net/lan-sender.ts";
 import type { Link } from "../../../../node/io/shared/net/link.ts";
 import { seal } from "../../../../node/wire/envelope.ts";
-import { encodeHello, parseHello } from "../../../../node/wire/hello.ts";
 import {
   FROM_SWITCH,
   type LanCodec,
   SERIES_BYTES_MAX,
   TO_SWITCH,
 } from "../../../../node/wire/series.ts";
-import { encodeToSwitch } from "../../../../node/wire/switch.ts";
 import { fromSwitch, toSwitch } from "./frames.ts";
 
 const RUNS = { seed: 1, numRuns: 100 };
@@ -114,25 +113,20 @@ await t.test("a damaged series is refused", async (t) => {
   for (const [why, bytes] of Object.entries(wrong)) t.equal(TO_SWITCH.parse(bytes).ok, false, why);
 });
 
-await t.test("only a peer whose hello offers it is sent a series", async (t) => {
-  const frames = [reply(1), reply(2)];
-  const sentTo = async (series?: boolean): Promise<readonly unknown[]> => {
-    const self = { cluster: "c", role: "switch", name: "s", path: null, series } as const;
-    const hello = parseHello(encodeHello({ ...self, secret: vmBoot.id }));
-    const sent: unknown[] = [];
-    const nothing = (): void => undefined;
-    const link: Link = {
-      takesSeries: hello.ok && hello.value.series === true,
-      send: (message) => void sent.push(message),
-      flush: nothing,
-      ping: nothing,
-      close: nothing,
-    };
-    const sender = createLanSender(link, TO_SWITCH);
-    for (const frame of frames) sender.send(frame);
-    await setImmediate();
-    return sent;
+await t.test("a pool's host gets each frame of the series that a switch sends", async (t) => {
+  const frames = [request(1), request(2)];
+  const received: unknown[] = [];
+  const nothing = (): void => undefined;
+  const link: Link = {
+    send: (message) =>
+      void received.push(parsePoolEvents({ channel: "lan", peer: "s1" }, Buffer.from(message))),
+    flush: nothing,
+    ping: nothing,
+    close: nothing,
   };
-  t.strictSame(await sentTo(), frames.flatMap(encodeToSwitch));
-  t.equal((await sentTo(true)).length, 1);
+  const sender = createLanSender(link, FROM_SWITCH);
+  for (const frame of frames) sender.send(frame);
+  await setImmediate();
+  const events = frames.map((frame) => ({ kind: "switch-frame", switch: "s1", frame }));
+  t.strictSame(received, [{ ok: true, value: events }]);
 });
