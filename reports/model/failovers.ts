@@ -129,14 +129,20 @@ function aimedIn(runs: Runs): Fact {
   if (flushes === undefined) {
     const missed = runs.flatMap(failoverViews).filter(({ hasMissedAim }) => hasMissedAim).length;
     const late = `${counted(missed, "failover")} came after the held flush was released`;
-    return { label, value: "none", detail: missed === 0 ? "all came at random instants" : late };
+    return {
+      label,
+      value: "none",
+      detail:
+        missed === 0 ? "all came at random instants, and none was timed to a disk flush" : late,
+    };
   }
   const hit = new Set(
     aims.flatMap(({ flush, isAlone }) => (isAlone && flush > 0 && flush <= flushes ? flush : [])),
   );
   const share = `${whole(hit.size)} of a write's ${whole(flushes)} ${flushes === 1 ? "flush" : "flushes"}`;
-  const detail = `they hit ${flushes === 1 && hit.size === 1 ? "a write's only flush" : share}`;
-  return { label, value: counted(aims.length, "failover"), detail };
+  const reached = flushes === 1 && hit.size === 1 ? "a write's only flush" : share;
+  const value = `${counted(aims.length, "failover")} timed to a disk flush, where a crash can split a write`;
+  return { label, value, detail: `they hit ${reached}` };
 }
 
 function interruptedIn(views: readonly Failover[]): Fact {
@@ -176,6 +182,6 @@ function worthOf(views: readonly Failover[], runs: Runs): Fact {
     ...(skipsAtomicity ? ["half-done writes were not checked"] : []),
     ...(hasOwnOperations ? ["those are the probe's, and not the workload's operations"] : []),
   ].join("; ");
-  const value = `a bug that shows in under ${percent} % of ${failover}s could have been missed`;
+  const value = `this pass rules out a bug that shows in ${percent} % of ${failover}s or more; more failovers find rarer ones`;
   return { label, value, detail };
 }

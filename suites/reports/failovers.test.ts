@@ -24,15 +24,16 @@ await t.test("a pass is worth its failovers, and not its writes", async (t) => {
   t.equal(
     failoverText([seriesOf(twenty({ absent: 5, whole: 3 }))]),
     "failovers 20 (downtime 100 ms to 2,000 ms, median 1,050 ms, p95 1,900 ms); " +
-      "aimed none (all came at random instants); " +
+      "aimed none (all came at random instants, and none was timed to a disk flush); " +
       "interrupted 160 writes in 20 failovers (60 stored without a reply, 100 not stored); " +
-      "worth a bug that shows in under 14 % of failovers could have been missed " +
+      "worth this pass rules out a bug that shows in 14 % of failovers or more; " +
+      "more failovers find rarer ones " +
       "(95 % confidence, from 20 failovers whose interrupted writes were checked)",
   );
-  t.match(failoverText([seriesOf(twenty({ absent: 1 }))]), "under 14 %");
+  t.match(failoverText([seriesOf(twenty({ absent: 1 }))]), "in 14 %");
   const twoRuns = [seriesOf(twenty({ whole: 1 })), seriesOf(twenty({ whole: 1 }))];
-  t.match(failoverText(twoRuns), "under 7.3 %", "runs add up");
-  t.match(failoverText([seriesOf([{ absent: 8 }, {}, { unread: 8 }])]), "under 95 %");
+  t.match(failoverText(twoRuns), "in 7.3 %", "runs add up");
+  t.match(failoverText([seriesOf([{ absent: 8 }, {}, { unread: 8 }])]), "in 95 %");
   t.match(failoverText([seriesOf(twenty({}))]), /interrupted no write; worth .* proves nothing/);
   t.match(failoverText([seriesOf(twenty({ cut: 2 }))]), "proves nothing");
   const notJudged = [{ name: "atomicity", why: "one read" }];
@@ -62,11 +63,12 @@ function mixOf(count: number, flushes: number): VerdictDocument {
 
 await t.test("a mix says what was aimed, and is worth its random failovers", async (t) => {
   const text = failoverText([mixOf(10, 14)]);
-  t.match(text, "aimed 5 failovers (they hit 5 of a write's 14 flushes)");
   t.match(
     text,
-    "under 45.1 % of random failovers could have been missed (95 % confidence, from 5 random",
+    "aimed 5 failovers timed to a disk flush, where a crash can split a write " +
+      "(they hit 5 of a write's 14 flushes)",
   );
+  t.match(text, /in 45.1 % of random failovers or more.*\(95 % confidence, from 5 random/);
   t.match(failoverText([mixOf(10, 2)]), "they hit 2 of a write's 2 flushes");
   t.notMatch(failoverText([seriesOf([{ absent: 1 }])]), "aimed", "one failover reads as it did");
 });
@@ -83,7 +85,7 @@ await t.test("the figure of a mix holds for simulated bugs of that frequency", a
   };
   for (const count of [2, 5, 10, 20, 60]) {
     const mix = mixOf(count, 14);
-    const share = Number(/under ([\d.]+) %/.exec(failoverText([mix]))?.[1]) / 100;
+    const share = Number(/shows in ([\d.]+) %/.exec(failoverText([mix]))?.[1]) / 100;
     for (const flush of [0, 1, 14]) {
       const missed = missedShare(mix, share, flush);
       t.ok(missed < 0.06, `${count} failovers, flush ${flush}: ${missed} missed`);
@@ -120,7 +122,7 @@ await t.test("a failover that missed its aim is no random trial", async (t) => {
   );
   t.match(
     failoverText([{ ...series, failovers: { planned: 2, each } }]),
-    /none \(1 failover came after the held flush was released.*under 95 % of random/,
+    /none \(1 failover came after the held flush was released.*in 95 % of random/,
   );
-  t.match(failoverText([series]), "under 77.7 % of failovers");
+  t.match(failoverText([series]), "in 77.7 % of failovers");
 });

@@ -41,5 +41,5 @@ await t.test("with one transaction, it passes and says what that is worth", opti
     write: [{ request: "POST http://app:8080/entries", at: "requests.http:2" }],
     reads: [{ tables: ["cards", "entries"].map((name) => ({ name, isById: true })) }],
   });
-  t.match(out.replaceAll(/\s+/g, " "), /aimed 1 failover .* under 95 % of random failovers/);
+  t.match(out.replaceAll(/\s+/g, " "), /aimed 1 failover .* in 95 % of random failovers/);
 });
