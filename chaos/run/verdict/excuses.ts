@@ -21,7 +21,7 @@ export interface Row {
   readonly concerns: readonly Concern[];
   /** The checks, parts of checks and gates that it can explain. Default: all of those concerns. */
   readonly checks?: readonly string[];
-  /** The result's field `excuse`. Released rows without one keep none. */
+  /** The result's field `excuse`. Without one, the result lacks that field. */
   readonly code?: Excuse;
   /** It also casts doubt on a result that did not fail. */
   readonly doubtsAll?: true;

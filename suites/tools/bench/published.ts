@@ -22,7 +22,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
     rows: /^Level.*(, ms|failed requests)$/,
     columns: ["Measurement", "Median (range)"],
   },
-  "series-time": { rows: /^(?!group |Verdict|Changed)/ },
+  "series-time": { rows: /^(?!group |Verdict)/ },
   kills: { rows: KILLS },
   "lockstep-kills": { rows: KILLS },
   stalls: { rows: /longest stall|first alert/ },

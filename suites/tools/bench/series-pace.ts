@@ -103,8 +103,19 @@ function interruptedIn({ verdict }: Series): string {
   return mean(failoverViews(verdict).map(({ writes }) => sum(Object.values(writes)))).toFixed(1);
 }
 
-export function seriesTime(bench: Bench): Promise<readonly Row[]> {
-  return besideRelease(bench, GUEST_BOOK, SHORT, 0.6);
+export async function seriesTime(bench: Bench): Promise<readonly Row[]> {
+  const series = await seriesOf(bench, GUEST_BOOK, SHORT, packageRoot());
+  const { verdict } = series.verdict;
+  return [
+    fact(`${SHORT} failovers, s`, series.seconds.toFixed(1)),
+    fact(
+      "A failover beyond its downtime, median, s",
+      median([...overheadsIn(series.verdict)]).toFixed(2),
+    ),
+    fact("Downtime, median (range), ms", downtimesIn(series)),
+    fact("Writes that a failover interrupts, mean", interruptedIn(series)),
+    fact("Verdict", verdict, { target: "pass", isMet: verdict === "pass" }),
+  ];
 }
 
 export async function seriesStep(bench: Bench): Promise<readonly Row[]> {
