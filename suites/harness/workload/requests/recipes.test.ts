@@ -14,8 +14,10 @@ class Tables extends Shop {
   readonly keys = new Set<unknown>();
   readonly titles: string[] = [];
   readonly orphans: string[] = [];
-  /** A crash ends the sessions, and changes the other two. */
-  hasCrashed = false;
+  /** The recipe's title, once the shop has crashed. */
+  crashedIn = "";
+  customers: object[] = [];
+  doubled: object[] = [];
   lastId = "";
   dropsReply = false;
 
@@ -43,6 +45,8 @@ class Tables extends Shop {
   /** `COUNT db`, `COUNT shop /data/uploads` and the recipe's SQL. */
   readonly services = {
     run: async ({ argv }: { argv: readonly string[] }) => {
+      if (argv.join().includes("INSERT INTO customers"))
+        this.customers = Array.from({ length: 1_000 }, (_, id) => ({ id }));
       const drift = this.#count("orders") - this.#count("ledger");
       const lines = Object.entries(this.#tables()).flatMap(([name, rows]) => [
         ["db", null, name, 0, {}],
@@ -64,11 +68,13 @@ class Tables extends Shop {
 
   #tables(): Record<string, object[]> {
     const orders = this.#ids("orders").map((id) => ({ id }));
+    const repeats = Number(this.crashedIn === "A log of attempts");
     return {
       photos: this.#ids("photos").map((id) => ({ id })),
-      orders: orders.map((order) => ({ ...order, views: Number(this.hasCrashed) })),
-      sessions: orders.slice(this.hasCrashed ? 10 : 0),
-      attempts: [...orders, ...orders.slice(0, Number(this.hasCrashed))],
+      orders: [...orders, ...this.doubled].map((order) => ({ ...order, tries: 1 + repeats })),
+      sessions: orders.slice(this.crashedIn === "Rows that expire" ? 10 : 0),
+      attempts: [...orders, ...orders.slice(0, repeats)],
+      customers: this.customers,
     };
   }
 
@@ -100,6 +106,8 @@ const BUGS: Record<string, [string, (shop: Tables, oldId: string) => unknown]> =
   "A deletion": ["durability", (shop, id) => shop.rows.set(`keys/${id}`, [{ id }])],
   "An invariant": ["consistency", (shop) => shop.rows.delete(`ledger/${shop.lastId}`)],
   "Rows that expire": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
+  "A log of attempts": ["duplicates", (shop, id) => shop.doubled.push({ id })],
+  "Existing data": ["durability", (shop) => shop.customers.pop()],
   "An accepted loss": ["durability", (shop, id) => shop.rows.delete(`orders/${id}`)],
 };
 
@@ -131,7 +139,7 @@ for (const [, title = "", recipe = ""] of recipes) {
       await load.write(1);
       if (title === "An accepted loss") shop.rows.delete(`orders/${shop.lastId}`);
       if (hasBug) bug?.(shop, oldId);
-      shop.hasCrashed = true;
+      shop.crashedIn = title;
       load.fault();
       t.same(troublesOf(await load.judge()), hasBug ? [`${check} fail`] : []);
     }
