@@ -24,8 +24,9 @@ const INTRODUCTION = `Break a pair of hosts under load, and measure downtime, lo
 divergence of their disks. It has three uses:
 
 1. Test failover in CI
-   faultline run splitsite/site-loss --guest ./compose.yml \\
-     --workload ./requests.http
+   faultline init --guest ./compose.yml
+   faultline run level2/kill-active --guest ./compose.yml \\
+     --workload ./requests.http --failovers 10
 2. Run a local cluster
    faultline init --guest ./compose.yml --workload ./requests.http
    export COMPOSE_FILE=compose.yml:faultline.yml

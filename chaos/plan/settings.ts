@@ -86,19 +86,19 @@ export const SETTINGS = {
   },
   guest: {
     flag: "--guest <name|file>",
-    help: "what the VM runs (see `list`; default: kv)",
+    help: "what the VM runs: a compose file, or see `list` (default: kv)",
     schema: v.string(),
     isBesidePlan: true,
   },
   workload: {
     flag: "--workload <name|file|url>",
-    help: "the load (see `list`), or a folder of .http files",
+    help: "the load: a .http file, a folder of them, or see `list`",
     schema: v.string(),
     group: "Load:",
   },
   level: {
     flag: "--level <n>",
-    help: "protection: 1 (swarm/pool, swarm/native), 2 or 3",
+    help: "protection: 2 or 3; with swarm/pool or swarm/native also 1",
     schema: v.pipe(
       v.picklist(["1", "2", "3"], "must be 1, 2 or 3"),
       v.transform((text) => Number(text) as 1 | 2 | 3),

@@ -166,7 +166,7 @@ const MISMATCH = new Option("--mismatch <policy>", "Level 3: action when the mac
 function addUp(program: Command, shell: Shell, end: End): void {
   program
     .command("up")
-    .description("Start a cluster and run it until Ctrl-C.")
+    .description("Run a local cluster without Compose, until Ctrl-C.")
     .option("--cluster <name>", "its name for other commands (default: demo)")
     .option("--level <n>", "protection: 1, 2 or 3", parseLevel, 2 as const)
     .option("--hosts <n>", "Level 1: 2 to 16 hosts (default: 3)")

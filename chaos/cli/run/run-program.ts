@@ -63,8 +63,8 @@ Each run writes its plan, history, events, verdict and logs to <out>/runs/.
 The results of all runs go to <out>/summary.json. See docs/reference/ci.md.
 
 Examples:
-  faultline run level2/kill-active --guest ./compose.yml#db \\
-    --workload ./requests.http
+  faultline run level2/kill-active --guest ./compose.yml \\
+    --workload ./requests.http --failovers 10
   faultline run smoke --reporter html
   faultline run level2 level3 --bed sim --reporter html
   faultline run level2/kill-active
@@ -206,7 +206,7 @@ function parseLockTimeout(text: string): number {
 
 export function addRunCommands(program: Command, shell: Shell, end: End): void {
   commandOfRuns(program, "run")
-    .description("Run scenarios and print their verdicts.")
+    .description("Test failover: run scenarios and print their verdicts.")
     .argument("[scenarios...]", "names (see `list`), globs, files or folders")
     .option("--all", "run every built-in scenario")
     .option("--columns <names>", "only these faults of a compose file's table, or quick")

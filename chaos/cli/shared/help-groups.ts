@@ -5,48 +5,60 @@ import { type Command, Help, type HelpConfiguration } from "@commander-js/extra-
 type Groups = Readonly<Record<string, string>>;
 
 const COMMANDS: Groups = {
-  "Start here:": "run list report up limits",
-  "Set up:": "init doctor schema completion",
+  "Start here:": "init run up limits",
+  "Set up and look around:": "doctor list schema completion",
   "More ways to test:": "compare sim suite worker merge",
-  "Inspect results:": "trace replay shrink check audit",
+  "Inspect results:": "report trace replay shrink check audit",
   "Watch and break a running cluster:": "status console fault heal logs down",
   "Operate a running cluster:":
     "protect unprotect migrate level drain undrain resolve force-boot dr",
 };
 
-const UNDER_TEST = "system env-file without option site guest level";
+const USUAL = "Usual options:";
+const UNDER_TEST = "system env-file without option site";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
 /** `settingOptions` sets the heading of each flag of chaos/plan/settings.ts that is not listed. */
 const RUNS: Groups = {
-  "Common:": "bed level guest seed reporter out json verbose",
   "Gates:": "baseline",
-  "What to run:": "all system option",
+  "What to run:": "all system option level bed seed",
   "Load:": "",
   "Many runs:": "vary seeds runs time-limit keep-going resume require-marks jobs shard queue",
   "Your compose file (--system):": "columns env-file without site",
+  "Output:": "reporter out json verbose",
   "Debugging:": "plan keep-cluster host-command",
 };
 
 const FLAGS: Readonly<Record<string, Groups>> = {
+  init: {
+    [USUAL]: "guest workload level",
+  },
   up: {
-    "Cluster:": `${UNDER_TEST} console workload port data cluster`,
-    "Sites:": "sites distance rtt route-factor dr",
+    [USUAL]: "console level distance port data",
+    "Cluster:": `guest ${UNDER_TEST} workload cluster`,
+    "Sites:": "sites rtt route-factor dr",
     "Quorum:": "quorum quorum-site quorum-distance quorum-rtt peer-loss",
     "VMs:": "vms unprotected hardware preferred",
     "Timeouts and policies:": `${TIMEOUTS} policy release mismatch`,
     "Pool (Level 1):": "hosts host-memory tolerate pool-vms",
   },
-  run: RUNS,
-  sim: RUNS,
+  run: { [USUAL]: "guest workload failovers level max-downtime reporter bed", ...RUNS },
+  sim: { [USUAL]: "seeds time-limit level keep-going", ...RUNS },
   limits: {
-    "Link:": "distance rtt ping ssh route-factor jitter loss bandwidth quorum-rtt",
-    "Application:": "objective request workload workload-option rate boot-ms",
-    "System:": `${UNDER_TEST} with-dr ${TIMEOUTS}`,
+    [USUAL]: "distance objective guest workload request bed",
+    "Link:": "rtt ping ssh route-factor jitter loss bandwidth quorum-rtt",
+    "Application:":
+      "rate value-bytes flush base-latency workload-option boot-ms data-size " +
+      "load load-device load-unit load-interval",
+    "System:": `${UNDER_TEST} level with-dr ${TIMEOUTS}`,
   },
+  compare: { [USUAL]: "fault on for runs guest" },
 };
 
-/** Call after adding all commands. What is not listed comes last, under Commander's heading. */
+/**
+ * Call after adding all commands. A name stands under the first heading that lists it. What is not
+ * listed comes last.
+ */
 export function groupCommands(program: Command): void {
   program.configureHelp({
     subcommandTerm: (command) => command.name(),
@@ -54,7 +66,11 @@ export function groupCommands(program: Command): void {
   });
   for (const command of program.commands) {
     const groups = FLAGS[command.name()];
-    if (groups !== undefined) command.configureHelp(grouped(groups, command.options));
+    if (groups === undefined) continue;
+    command.configureHelp({
+      ...grouped(groups, command.options),
+      styleTitle: (title) => (title === "Options:" ? "Other options:" : title),
+    });
   }
 }
 
@@ -64,7 +80,7 @@ interface Item {
 }
 
 function grouped(groups: Groups, items: readonly Item[]): HelpConfiguration {
-  for (const [heading, names] of Object.entries(groups)) {
+  for (const [heading, names] of Object.entries(groups).toReversed()) {
     for (const item of items) if (names.split(" ").includes(item.name())) item.helpGroup(heading);
   }
   const headings = Object.keys(groups);

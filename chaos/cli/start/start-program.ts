@@ -43,16 +43,20 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
 function addInit(program: Command, shell: Shell, end: End): void {
   program
     .command("init")
-    .description("Write a starter scenario, suite and workflow.")
-    .argument("[folder]", "the project; existing files are kept", ".")
-    .option("--system <file>", "write requests and scenarios for this compose file")
-    .option(
-      "--guest <file#services>",
-      "instead, write faultline.yml, which protects these services, or without # all",
+    .summary("Set up a compose file for failover tests in CI and a local cluster.")
+    .description(
+      "Set up a project. With --guest, write a request file, a CI workflow and a local " +
+        "cluster for your compose file. Without flags, write a starter scenario, suite and workflow.",
     )
+    .argument("[folder]", "the project; existing files are kept", ".")
+    .option(
+      "--system <file>",
+      "in place of --guest: write tests that break each service of this compose file",
+    )
+    .option("--guest <file#services>", "protect these services of a compose file, or without # all")
     .option(
       "--option <name=value>",
-      "its protocol and port: client=postgres://vm:5433; repeatable",
+      "the guest's protocol and port: client=postgres://vm:5433; repeatable",
       addOption,
     )
     .option("--level <level>", "with --guest: 1, 2 or 3 (default: 2)")

@@ -346,6 +346,22 @@ await t.test("a shell completes the command, also behind npx", async (t) => {
   t.end();
 });
 
+await t.test("the help leads with the three uses, and with their usual flags", async (t) => {
+  const firstGroup = async (heading: string, ...command: string[]) => {
+    const groups = (await commandHere(cwd, ...command, "--help")).out.split("\n\n");
+    const group = groups.find((text) => new RegExp(`^.*:\\n {2}${heading}`).test(text)) ?? "";
+    return group.match(/(?<=^ {2})\S+/gm)?.join(" ");
+  };
+  t.equal(await firstGroup("[a-z]+ {2}"), "init run up limits");
+  for (const [command, flags] of Object.entries({
+    init: "--guest --workload --level",
+    run: "--guest --workload --failovers --level --max-downtime --reporter --bed",
+    up: "--console --level --distance --port --data",
+    limits: "--distance --objective --guest --workload --request --bed",
+  }))
+    t.equal(await firstGroup("--", command), flags, command);
+});
+
 await t.test("every command has a help with its options and defaults", async (t) => {
   const commands = (await faultline(["--help"])).out;
   t.notMatch(commands, /^Commands:/m, "every command belongs to a group");
