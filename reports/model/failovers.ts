@@ -132,8 +132,7 @@ function aimedIn(runs: Runs): Fact {
     return {
       label,
       value: "none",
-      detail:
-        missed === 0 ? "all came at random instants, and none was timed to a disk flush" : late,
+      detail: missed === 0 ? "no failover was timed to a disk flush" : late,
     };
   }
   const hit = new Set(

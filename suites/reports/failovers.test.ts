@@ -24,7 +24,7 @@ await t.test("a pass is worth its failovers, and not its writes", async (t) => {
   t.equal(
     failoverText([seriesOf(twenty({ absent: 5, whole: 3 }))]),
     "failovers 20 (downtime 100 ms to 2,000 ms, median 1,050 ms, p95 1,900 ms); " +
-      "aimed none (all came at random instants, and none was timed to a disk flush); " +
+      "aimed none (no failover was timed to a disk flush); " +
       "interrupted 160 writes in 20 failovers (60 stored without a reply, 100 not stored); " +
       "worth this pass rules out a bug that shows in 14 % of failovers or more; " +
       "more failovers find rarer ones " +
