@@ -65,7 +65,7 @@ await t.test("every type in the API's signatures is exported", async (t) => {
 });
 
 await t.test("the scenario reference names every field of the schema", (t) => {
-  const pages = ["scenarios", "faults", "health", "results"];
+  const pages = ["scenarios", "faults", "catalogue", "health", "results"];
   const text = pages.map((page) => read(`docs/reference/${page}.md`)).join("\n");
   const fields = new Set<string>();
   JSON.parse(scenarioJsonSchema(), (key, value: object) => {

@@ -6,6 +6,7 @@ import { GUESTS } from "../../../harness/guests/registry.ts";
 import { SYSTEMS } from "../../../harness/systems/registry.ts";
 import { WORKLOADS } from "../../../harness/workload/registry.ts";
 import { markdownText } from "../../../reports/support/escape.ts";
+import { faultReference } from "./faults.ts";
 import { blocks, code, table } from "./markdown.ts";
 
 const codes = (words: readonly string[]): string => [...new Set(words)].map(code).join(", ");
@@ -20,7 +21,7 @@ export function catalogue(): string {
       scenarios.filter((it) => groupOf(it) === group).map(scenarioRow),
     ),
   ]);
-  return blocks("## Scenarios", ...groups, ...parts());
+  return blocks("## Scenarios", ...groups, faultReference(), ...parts());
 }
 
 function scenarioRow({ name, title, steps, beds, converge, expect }: Scenario): readonly string[] {

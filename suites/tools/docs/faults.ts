@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { type AnyFault, FAULTS } from "../../../chaos/faults/registry.ts";
 import { blocks, code, sentence, table } from "./markdown.ts";
 
-/** The page describes these once for all faults. */
+/** faults.md describes these once for all faults. */
 const COMMON_FIELDS = ["on", "forMs", "impairs"];
 
 const SAME_IN_SIM = /^the same( with a simulated \w+)?$/;
@@ -17,8 +17,12 @@ export function faultReference(): string {
   const sorted = FAULTS.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   const shared = sharedRows(sorted.flatMap(fieldRows));
   return blocks(
+    "## Faults",
+    "The first item under each fault says what it does on real processes. The simulator does the " +
+      "same, unless an item says otherwise. [Some fields](#shared-fields) and " +
+      "[some rules](faults.md) apply to several faults.",
     ...sorted.map((fault) => faultSection(fault, shared)),
-    "## Shared fields",
+    "### Shared fields",
     fieldTable([...shared.values()]),
   );
 }

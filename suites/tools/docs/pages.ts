@@ -7,7 +7,6 @@ import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
 import { excuseTable } from "./excuses.ts";
 import { FAULT_INDEX, faultIndex } from "./fault-index.ts";
-import { faultReference } from "./faults.ts";
 import { guestTable } from "./guests.ts";
 import { code, table, withGenerated } from "./markdown.ts";
 
@@ -21,7 +20,6 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     "docs/reference/cli.md": await cliReference(),
     "docs/guides/troubleshooting.md": errorTable(),
     "docs/reference/results.md": excuseTable(),
-    "docs/reference/faults.md": faultReference(),
   };
   return new Map(
     Object.entries(parts).map(([path, text]) => [
