@@ -336,7 +336,7 @@ export class Application {
     const sent = renderMessage(request, id, values);
     const reply = await this.#send(visit, { id, values }, sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
-    const lackingInRequest = this.#pick(request, "request", sent, base.picked);
+    const lackingInRequest = this.#pick(request, "request", sent, base);
     if ("error" in reply) return { ...base, reply: null, failure: reply };
     const error = objectionToReply(reply, request, base, this);
     if (error !== null) {
@@ -346,7 +346,7 @@ export class Application {
     }
     const isOnTrial = !this.#hasMatchedPaths && !("by" in request);
     const [unmatched] = isOnTrial ? unmatchedRules(reply, request.expectation) : [];
-    const lackingInReply = this.#pick(request, "response", reply, base.picked);
+    const lackingInReply = this.#pick(request, "response", reply, base);
     if (writes.includes(request)) hideTokensOfWrite(base.picked, [...writes, ...reads]);
     const missing = lackingInReply ?? lackingInRequest ?? unmatched;
     const doubt =
@@ -369,12 +369,12 @@ export class Application {
     { block }: Request,
     side: Reference["side"],
     message: Message,
-    picked: Map<Part, string>,
+    { id, picked }: { readonly id: number; readonly picked: Map<Part, string> },
   ): Reference | undefined {
     let missing: Reference | undefined;
     for (const { part } of this.#references) {
       if (part.source !== block || part.side !== side) continue;
-      const value = part.pick(message);
+      const value = part.pick(message, id);
       if (value === undefined) missing ??= part;
       else picked.set(part, value);
     }

@@ -7,6 +7,7 @@ import type * as Html from "htmlparser2";
 import { jsonOf, keysOf, textAt, textOfValue, valueAt } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { ReplyField } from "./scripts.ts";
+import { keyBeside, keyReader } from "./url-keys.ts";
 
 export interface Message {
   /** Names are in lower case. */
@@ -19,6 +20,8 @@ export type FieldReader = (message: Message) => string | undefined;
 
 /** The XPath by which a form's CSRF token is found: `//input[@name='csrf']/@value`. */
 const ATTRIBUTE_PATH = /^\/\/(\w+)\[@([\w-]+)\s*=\s*["']([^"']*)["']\]\/@([\w-]+)$/;
+/** The end of a URL with one star, after the name of the header that holds it. */
+const KEY_PATH = /^(?:([\w-]+)\.)?(\/(?!\/)[^*]*\*[^*]*)$/;
 
 const load = createRequire(import.meta.url);
 
@@ -26,6 +29,20 @@ const load = createRequire(import.meta.url);
 export function fieldReader(field: ReplyField, use: Line): FieldReader {
   const read = valueReader(field, use);
   return (message) => textOfValue(read(message));
+}
+
+/** As `fieldReader`, for a variable, which may also name a key in a URL. */
+export function referenceReader(
+  field: ReplyField,
+  use: Line,
+): (message: Message, id: number) => string | undefined {
+  const [, header, pattern] = KEY_PATH.exec(field.path) ?? [];
+  if (pattern === undefined || (header === undefined) !== (field.section === "body"))
+    return fieldReader(field, use);
+  if (header === undefined) return ({ body }, id) => keyBeside(body, String(id), pattern);
+  const urlIn = fieldReader({ section: "headers", path: header }, use);
+  const keyIn = keyReader(pattern);
+  return (message) => keyIn(urlIn(message) ?? "");
 }
 
 /** As `fieldReader`, but a value of JSON keeps its type, and null differs from a missing value. */

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { drawerOf } from "./dynamic.ts";
 import type { Environments } from "./environments.ts";
-import { fieldReader, type Message } from "./fields.ts";
+import { type Message, referenceReader } from "./fields.ts";
 import type { Inputs } from "./inputs.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { blockNamed, type Roles } from "./roles.ts";
@@ -26,7 +26,7 @@ export interface Reference extends Line {
   /** A header's name or a path in the body. */
   readonly path: string;
   /** @param message that side of the exchange */
-  pick(message: Message): string | undefined;
+  pick(message: Message, id: number): string | undefined;
 }
 
 type Variable =
@@ -171,7 +171,7 @@ export class Compiler {
     const { writes, reads } = this.#sources.roles;
     const ofOthers = reads.includes(source) ? "read" : "setup";
     const from = writes.includes(source) ? "write" : ofOthers;
-    return { ...use, from, source, side, path: field.path, pick: fieldReader(field, use) };
+    return { ...use, from, source, side, path: field.path, pick: referenceReader(field, use) };
   }
 
   /** Whether that request is sent before this one. */

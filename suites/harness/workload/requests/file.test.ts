@@ -181,7 +181,7 @@ await t.test("a script's variable is read only if it copies a value of the reply
   for (const [value, expected] of Object.entries(copies)) {
     const { write, notes } = withScript(`client.global.set("token", ${value});`);
     const [reference] = write.body.flatMap((part) => ("pick" in part ? part : []));
-    t.same([reference?.pick(response), notes], [expected, []], value);
+    t.same([reference?.pick(response, 1), notes], [expected, []], value);
   }
   for (const value of ["response.body.a.trim()", "response.body.a + 1", "sign(response.body)"])
     t.throws(() => withScript(`client.global.set("token", ${value})`), /script at a.http:3/, value);
