@@ -27,12 +27,18 @@ export interface Sorted {
 const ACTION = /^(action|_action|_method|op|cmd|method|operationName|intent)$/;
 const MUTATION = /^\s*mutation\b[^{]*\{\s*(\w+)/;
 const DELETING = /^(delete|remove|destroy|del|trash)$/;
-const UPDATING = /^(update|edit|rename|set|put|patch|save|settings|preferences)$/;
+const UPDATING = /^(update|edit|rename|set|put|patch|settings|preferences)$/;
 const CREATING = /^(new|create|add|insert|upload)$/;
 const REGISTERING = /regist|sign[-_]?up|install|setup/i;
 const ISSUING = /auth|session|token/i;
 const OF_SESSION = /log[-_]?(out|off)|sign[-_]?out|(auth|token)\W?refresh|refresh\W?token/i;
 const NOUN_LENGTH_MAX = 40;
+
+/** A form with several buttons sends the name of the one that was pressed. */
+function isButton({ place, name, value, keys }: Field): boolean {
+  const isVerb = [DELETING, CREATING].some((verb) => verb.test(name));
+  return place === "body" && keys.length === 0 && isVerb && value.toLowerCase().includes(name);
+}
 
 function actionOf(fields: readonly Field[]): readonly string[] {
   const mutation = fields.find(({ name, value }) => name === "query" && MUTATION.test(value));
@@ -44,16 +50,22 @@ function actionOf(fields: readonly Field[]): readonly string[] {
       /^[A-Za-z._-]{1,40}$/.test(field.value) &&
       !isCredential(field),
   );
-  return nounsOf(MUTATION.exec(mutation?.value ?? "")?.[1] ?? chosen?.value ?? "");
+  const button = fields.find(isButton)?.name ?? "";
+  const action = MUTATION.exec(mutation?.value ?? "")?.[1] ?? chosen?.value ?? "";
+  return [...new Set([action, button].flatMap(nounsOf))];
 }
 
 export function kindOf(entry: Entry, tracer: Tracer): Kind {
   const fields = isTooLong(entry) ? [] : messageOf(entry).fields;
+  const segments = segmentsOf(entry.url);
+  const isNew = tracer.createsItsUrl(entry);
   const isKey = (segment: Field): boolean =>
     [segment.value, ...segment.value.split(/[;=,]/)].some(
       (it) => isKeyLike(it) || tracer.secrets.has(it),
-    ) || tracer.makerOf(segment, entry) !== undefined;
-  const path = segmentsOf(entry.url)
+    ) ||
+    tracer.makerOf(segment, entry) !== undefined ||
+    (isNew && segment === segments.at(-1));
+  const path = segments
     .filter(({ value }) => value !== "")
     .map((segment) => (isKey(segment) ? "*" : encodeURIComponent(segment.value)));
   const action = actionOf(fields);
@@ -62,13 +74,13 @@ export function kindOf(entry: Entry, tracer: Tracer): Kind {
     entry.body === undefined || fields.some(({ place, value }) => place === "file" && value !== "");
   const named = path.filter((segment) => segment !== "*").slice(-2);
   const nouns = [...named.flatMap(nounsOf), ...action]
-    .filter((word) => ![DELETING, CREATING, /^(update|edit)$/].some((verb) => verb.test(word)))
+    .filter((word) => ![DELETING, CREATING, /^(update|edit|save)$/].some((verb) => verb.test(word)))
     .map(singularOf);
   const noun = [...new Set([...nouns, ...(hasFile ? ["file"] : [])])].join("-");
   const remarks = [action.join("-"), hasFile ? "with a file" : ""].filter(Boolean).join(", ");
   return {
     label: `${entry.method} /${path.join("/")}${remarks && ` (${remarks})`}`,
-    verb: verbOf(entry, path, action),
+    verb: isNew ? "create" : verbOf(entry, path, action, fields),
     noun: noun.slice(0, NOUN_LENGTH_MAX) || "item",
     entry,
   };
@@ -78,8 +90,10 @@ function verbOf(
   { method, status }: Entry,
   path: readonly string[],
   action: readonly string[],
+  fields: readonly Field[],
 ): Verb {
-  const last = path.at(-1) ?? "";
+  // `save` may create or update.
+  const last = path.findLast((segment) => segment !== "save") ?? "";
   const words = [...action, ...nounsOf(last)];
   if (method === "DELETE" || words.some((word) => DELETING.test(word))) return "delete";
   if (status === 201) return "create";
@@ -87,7 +101,8 @@ function verbOf(
   if (says(CREATING, action)) return "create";
   if (method !== "POST" || says(UPDATING, words)) return "update";
   const isPlural = singularOf(last) !== last;
-  const namesNothing = !path.includes("*");
+  const hasKey = fields.some((it) => it.name === "id" && /^[1-9]\d*$/.test(it.value));
+  const namesNothing = !path.includes("*") && !hasKey;
   return isPlural || namesNothing || says(CREATING, path.flatMap(nounsOf)) ? "create" : "update";
 }
 
@@ -104,7 +119,15 @@ export function sortWrites(tracer: Tracer): Sorted {
     const isOfSession = OF_SESSION.test(label) || logins.some((login) => login.label === label);
     if (!isOfSession && !kinds.has(label)) kinds.set(label, kind);
   }
-  return { logins: logins.map(({ entry }) => entry), kinds: [...kinds.values()] };
+  const ofForm = logins.map(({ entry }) => entry);
+  const ofHeader = tracer.entries.filter(logsInByHeader).slice(0, 1);
+  return { logins: ofForm.length > 0 ? ofForm : ofHeader, kinds: [...kinds.values()] };
+}
+
+/** A page that turns the browser's own prompt for a password into a session. */
+function logsInByHeader({ method, url, headers, replyHeaders }: Entry): boolean {
+  const isTraded = headers.has("authorization") && replyHeaders.has("set-cookie");
+  return method === "GET" && isTraded && isLoginPage(url.pathname);
 }
 
 function loginsAmong(writes: readonly Kind[]): readonly Kind[] {

@@ -6,6 +6,7 @@ import { type Field, jsonIn, leavesOf, type Message, messageOf, segmentsOf } fro
 import type { Entry } from "./har.ts";
 import { maySave } from "./origins.ts";
 import { cookiesSetBy, pathOf, placeIn, placeInPage } from "./replies.ts";
+import { keyInUrl, linksBeside } from "./url-keys.ts";
 import {
   isCredential,
   isKeyLike,
@@ -28,6 +29,8 @@ export interface Link {
   readonly place: string;
   /** The end of the field's value. A header may have a word such as `Bearer` before it. */
   readonly value: string;
+  /** Of a key that only a page shows: the write beside whose text it stands. */
+  readonly maker?: Entry;
 }
 
 /** The start of a URL that the reply to a write has given, as in its header `Location`. */
@@ -47,7 +50,11 @@ const KEY_DEPTH_MAX = 3;
 const INDEXED_MAX = 200;
 /** A token is looked for in this many replies at the start, and as many before its use. */
 const SEARCHED = 200;
+/** A new object's link is looked for after this many writes, in as many pages after each. */
+const LISTED_MAX = 20;
+const TEXTS_MAX = 3;
 const ADDRESS_NAME = /^(redirect\w*|location|url|href|self)$/i;
+const IN_LOCATION = "headers.Location.";
 const GRAPHQL_QUERY = /"query"\s*:\s*"(?:\s|\\n)*(?:query\b|\{)/;
 export const BODY_LENGTH_MAX = 65_536;
 
@@ -81,6 +88,8 @@ export class Tracer {
   readonly #names = new Map<string, Link[]>();
   /** By their path, without a final slash. */
   readonly #addresses = new Map<string, Link>();
+  /** The texts that the user has typed into each form. */
+  readonly #texts = new Map<Entry, readonly string[]>();
   readonly #traced = new Map<Entry, Traced>();
 
   constructor(entries: readonly Entry[]) {
@@ -98,7 +107,9 @@ export class Tracer {
 
   #indexRequest(source: Entry): void {
     const { fields, segments } = messageOf(source);
-    const created = source.method === "PUT" && source.status === 201 ? segments.at(-1) : undefined;
+    const created = this.createsItsUrl(source) ? segments.at(-1) : undefined;
+    const texts = fields.filter(isNamedText).map(({ value }) => value);
+    if (source.status >= 300 || source.isPage) this.#texts.set(source, texts.slice(0, TEXTS_MAX));
     for (const field of fields.slice(0, INDEXED_MAX)) {
       const { value, place } = field;
       if (isPassword(field)) this.secrets.add(value);
@@ -109,6 +120,21 @@ export class Tracer {
     }
   }
 
+  /**
+   * Whether the user has chosen the end of its path, as for a file or a wiki's page. That page has
+   * the name in its title, and its form leads back to it.
+   */
+  createsItsUrl(write: Entry): boolean {
+    const { method, status, url, replyHeaders } = write;
+    if (method === "PUT") return status === 201;
+    if (replyHeaders.get("location")?.endsWith(url.pathname) !== true) return false;
+    const name = segmentsOf(url).at(-1)?.value ?? "";
+    const visits = this.entries.filter((entry) => entry.url.pathname === url.pathname);
+    const [first = write] = visits;
+    const title = /<title>([^<]*)/i.exec(first.reply)?.[1] ?? "";
+    return visits.find(isWrite) === write && title.includes(name) && !this.wasGiven(name, first);
+  }
+
   #indexReply(source: Entry, visited: ReadonlySet<string>): void {
     const addAddress = (value: string, place: string): void => {
       if (!/^(https?:\/)?\/[^?#]*$/.test(value) || !URL.canParse(value, source.url.href)) return;
@@ -116,7 +142,16 @@ export class Tracer {
       if (visited.has(path) || this.#addresses.has(path)) return;
       this.#addresses.set(path, { kind: "key", source, place, value });
     };
-    addAddress(source.replyHeaders.get("location") ?? "", "headers.Location");
+    const location = source.replyHeaders.get("location") ?? "";
+    addAddress(location, "headers.Location");
+    const key = keyInUrl(location);
+    const isNew = key && ![...visited].some((path) => path.includes(`/${key.owner}/${key.value}`));
+    if (isNew) {
+      const { value, pattern } = key;
+      append(this.#keys, value, { kind: "key", source, place: IN_LOCATION + pattern, value });
+    }
+    // A reply also repeats the key of the object's parent. Equal numbers may be of two tables.
+    const given = segmentsOf(source.url).flatMap(({ value }) => (/\D/.test(value) ? value : []));
     let count = 0;
     for (const leaf of leavesOf(jsonIn(source.reply), KEY_DEPTH_MAX)) {
       count += 1;
@@ -124,7 +159,7 @@ export class Tracer {
       const { name, value } = leaf;
       if (isCredential(leaf) && isOpaque(value)) this.secrets.add(value);
       const place = isKeyName(name) || ADDRESS_NAME.test(name) ? pathOf(leaf.keys) : undefined;
-      if (place === undefined || value === "") continue;
+      if (place === undefined || value === "" || given.includes(value)) continue;
       if (isKeyName(name)) append(this.#keys, value, { kind: "key", source, place, value });
       else addAddress(value, place);
     }
@@ -143,9 +178,29 @@ export class Tracer {
       return place === "path" || isKeyLike(value) || isKeyName(name) ? first : undefined;
     if (place !== "path" && !isKeyName(name)) return undefined;
     // Each table has a row 1, so the names must agree too.
-    const nouns = nounsOf(name).filter((noun) => !isKeyName(noun));
-    const wanted = (nouns.length > 0 ? nouns : nounsOf(user.url.pathname)).map(singularOf);
-    return keys.find((key) => wanted.includes(thingOf(key)));
+    return keys.find((key) => thingsOf(field, user).includes(thingOf(key)));
+  }
+
+  /** The earliest form whose text a later page shows beside a new link with that key. */
+  #listedKeyOf(field: Field, user: Entry): Link | undefined {
+    const { place, name, value } = field;
+    if (!isKeyLike(value) || (place !== "path" && !isKeyName(name))) return undefined;
+    const pages = this.entries.filter((it) => it.isPage && !isWrite(it) && it.index < user.index);
+    const forms = [...this.#texts].filter(([{ index }]) => index < user.index);
+    for (const [maker, texts] of forms.slice(-LISTED_MAX)) {
+      const later = pages.filter(({ index }) => index > maker.index).slice(0, LISTED_MAX);
+      for (const text of texts) {
+        const source = later.find(({ reply }) => reply.includes(text) && reply.includes(value));
+        const key = linksBeside(source?.reply ?? "", text, value).find(
+          ({ pattern, owner }) =>
+            (isOpaque(value) || thingsOf(field, user).includes(thingIn([owner]))) &&
+            !this.wasGiven(pattern.replace("*", value), maker),
+        );
+        if (source && key)
+          return { kind: "key", source, place: `body.${key.pattern}`, value, maker };
+      }
+    }
+    return undefined;
   }
 
   trace(entry: Entry): Traced {
@@ -184,7 +239,7 @@ export class Tracer {
     const { place, name } = field;
     const value = place === "header" ? field.value.replace(/^[A-Za-z]+ +/, "") : field.value;
     if (value === "") return undefined;
-    const made = this.makerOf(field, user);
+    const made = this.makerOf(field, user) ?? this.#listedKeyOf(field, user);
     if (made !== undefined) return made;
     if (isOpaque(value) || (isCredential(field) && value.length >= 8))
       return this.#tokenOf(value, user);
@@ -218,14 +273,15 @@ export class Tracer {
     return earlier.filter((_, place) => place < SEARCHED || place >= earlier.length - SEARCHED);
   }
 
-  /** The longest given address that the URL starts with, if it holds a key that has no other link. */
+  /** The longest given address that the URL starts with, if it holds a key that no JSON gives. */
   #addressOf(user: Entry, { segments }: Message, links: Traced["links"]): Address | undefined {
     const texts = user.url.pathname.split("/");
+    const isOfJson = (link?: Link): boolean => link?.place.startsWith("body.$") === true;
     for (let length = segments.length; length > 0; length -= 1) {
       const link = this.#addresses.get(texts.slice(0, length + 1).join("/"));
       const isNeeded = segments
         .slice(0, length)
-        .some((segment) => isKeyLike(segment.value) && links.get(segment)?.kind !== "key");
+        .some((segment) => isKeyLike(segment.value) && !isOfJson(links.get(segment)));
       if (link !== undefined && link.source.index < user.index && isNeeded)
         return { ...link, length };
     }
@@ -235,10 +291,18 @@ export class Tracer {
 
 /** What a key is the key of: `project` for `$.project.id`, or for `$.id` of `POST /projects`. */
 function thingOf({ source, place }: Link): string {
+  const path = segmentsOf(source.url).map(({ value }) => (isKeyLike(value) ? "" : value));
+  return thingIn([...path, place.replace(/\*.*/, "")]);
+}
+
+function thingIn(names: readonly string[]): string {
   const isNoun = (word: string): boolean =>
-    !isKeyName(word) && !/^(body|data|result|new|create|add)$/.test(word);
-  const words = segmentsOf(source.url).flatMap(({ value }) =>
-    isKeyLike(value) ? [] : nounsOf(value),
-  );
-  return singularOf([...words, ...nounsOf(place)].findLast(isNoun) ?? "");
+    !isKeyName(word) && !/^(body|data|result|new|create|add|edit|view|show)$/.test(word);
+  return singularOf(names.flatMap(nounsOf).findLast(isNoun) ?? "");
+}
+
+/** What a field may be the key of. */
+function thingsOf({ name }: Field, user: Entry): readonly string[] {
+  const thing = thingIn([name]);
+  return thing === "" ? nounsOf(user.url.pathname).map(singularOf) : [thing];
 }

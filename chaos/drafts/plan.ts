@@ -13,6 +13,8 @@ export interface Step extends Traced {
   readonly name: string;
   /** It is sent with each write. Otherwise it is setup. */
   readonly isRepeated: boolean;
+  /** Its texts get the id: it is repeated, or a page shows its key beside that id. */
+  readonly takesId: boolean;
 }
 
 export interface Plan {
@@ -37,7 +39,7 @@ export class Planner {
     this.#tracer = tracer;
     this.#logins = logins;
     const needed = this.#neededBy(logins, () => false);
-    const isPageUsed = needed.some(({ entry }) => !isWrite(entry));
+    const isPageUsed = needed.some(({ entry }) => !logins.includes(entry) && !isWrite(entry));
     const page = tracer.entries.findLast(
       (entry) =>
         entry.index < (logins[0]?.index ?? 0) && entry.isPage && cookiesSetBy(entry).length > 0,
@@ -45,9 +47,9 @@ export class Planner {
     const all = page === undefined || isPageUsed ? needed : [tracer.trace(page), ...needed];
     const names = new Set<string>();
     const steps = all.map((traced) => {
-      const role = traced.entry === logins.at(-1) ? "login" : "register";
-      const name = unique(`setup_${isWrite(traced.entry) ? role : "login_page"}`, names);
-      return { ...traced, name, isRepeated: false };
+      const role = isWrite(traced.entry) ? "register" : "login_page";
+      const name = unique(`setup_${traced.entry === logins.at(-1) ? "login" : role}`, names);
+      return { ...traced, name, isRepeated: false, takesId: false };
     });
     const stepOf = (entry: Entry) => steps.find((step) => step.entry === entry);
     this.shared = { steps, stepOf, marked: new Set() };
@@ -77,7 +79,9 @@ export class Planner {
     const inUrl = [...traced.links].filter(isOfUrl).map(([, link]) => link);
     const [latest] = [[...inUrl, traced.address], linksOf(traced)].flatMap((links) =>
       links
-        .flatMap((link) => (link !== undefined && isOfWrite(link) ? link.source : []))
+        .flatMap((link) =>
+          link !== undefined && isOfWrite(link) ? (link.maker ?? link.source) : [],
+        )
         .filter((source) => this.#sharedStepOf(source) === undefined)
         .sort((one, other) => other.index - one.index),
     );
@@ -91,33 +95,46 @@ export class Planner {
   plan(kind: Kind, isCautious: boolean): Plan {
     const needed = this.#neededBy([kind.entry], (entry) => this.#sharedStepOf(entry) !== undefined);
     const subject = isCautious || kind.verb !== "create" ? this.subjectOf(kind) : undefined;
-    const repeated = new Set([kind.entry, subject]);
+    const repeated = new Set([kind.entry, ...this.#historyOf(subject)]);
+    const listed = needed.flatMap(linksOf).filter(({ maker }) => maker !== undefined);
+    const makers = new Set(listed.map(({ maker }) => maker));
     const pages = needed
       .filter(({ entry }) => isCautious && repeated.has(entry))
       .flatMap(linksOf)
       .filter((link) => link.kind === "token" && !isWrite(link.source));
     for (const { source } of pages) repeated.add(source);
-    for (const traced of needed)
-      if (linksOf(traced).some(({ source }) => repeated.has(source))) repeated.add(traced.entry);
+    for (const traced of needed) {
+      const shown = listed.flatMap((it) => (it.source === traced.entry ? (it.maker ?? []) : []));
+      const sources = [...linksOf(traced).map(({ source }) => source), ...shown];
+      if (sources.some((source) => repeated.has(source))) repeated.add(traced.entry);
+    }
     const count = needed.filter(({ entry }) => repeated.has(entry)).length;
     const names = new Set(this.shared.steps.map(({ name }) => name));
     const steps = needed.map((traced) => {
       const isRepeated = repeated.has(traced.entry);
       const name = count === 1 && isRepeated ? "write" : this.#nameOf(traced.entry, isRepeated);
-      return { ...traced, name: unique(name, names), isRepeated };
+      const takesId = isRepeated || makers.has(traced.entry);
+      return { ...traced, name: unique(name, names), isRepeated, takesId };
     });
     const writes = steps.filter(({ isRepeated }) => isRepeated);
     const stepOf: Plan["stepOf"] = (entry) =>
       steps.find((step) => step.entry === entry) ?? this.#sharedStepOf(entry);
-    const fields = writes.flatMap((step) => this.#markedIn(step, stepOf));
+    const fields = steps.flatMap((step) => (step.takesId ? this.#markedIn(step, stepOf) : []));
     const marked = new Set(fields.map(({ value }) => value));
     const overwrites = kind.verb === "update" && subject === undefined && marked.size > 0;
     const reads = (overwrites ? this.#readsOf(kind.entry, marked) : [])
       .filter((read) => linksOf(read).every(({ source }) => stepOf(source) !== undefined))
       .slice(0, 1)
-      .map((read) => ({ ...read, name: "read", isRepeated: true }));
+      .map((read) => ({ ...read, name: "read", isRepeated: true, takesId: true }));
     const setup = steps.filter(({ isRepeated }) => !isRepeated);
     return { steps: [...setup, ...writes, ...reads], stepOf, marked };
+  }
+
+  /** A subject that an update has renamed also needs the request that created it. */
+  #historyOf(subject: Entry | undefined): readonly Entry[] {
+    if (subject === undefined) return [];
+    const kind = kindOf(subject, this.#tracer);
+    return [subject, ...(kind.verb === "update" ? this.#historyOf(this.subjectOf(kind)) : [])];
   }
 
   /** A `COUNT` cannot check a value that each write replaces. These requests may show it. */
@@ -151,8 +168,8 @@ export class Planner {
     const needed = new Set(entries);
     // The loop also visits what it adds.
     for (const entry of needed)
-      for (const { source } of linksOf(this.#tracer.trace(entry)))
-        if (!isShared(source)) needed.add(source);
+      for (const { source, maker = source } of linksOf(this.#tracer.trace(entry)))
+        for (const each of [source, maker]) if (!isShared(each)) needed.add(each);
     return [...needed]
       .sort((one, other) => one.index - other.index)
       .map((entry) => this.#tracer.trace(entry));
@@ -176,7 +193,7 @@ export class Planner {
       .filter((field) => isSentence(field) === 1 || !this.#tracer.wasGiven(field.value, entry))
       .sort((one, other) => isSentence(other) - isSentence(one))
       .slice(0, 1);
-    const isCreated = entry.method === "PUT" && entry.status === 201;
+    const isCreated = this.#tracer.createsItsUrl(entry);
     return [
       ...(named.length > 0 ? named.filter(({ keys }) => keys.length === depth) : likeliest),
       ...own.filter(({ value }) => isUuid(value) && !this.#tracer.wasGiven(value, entry)),

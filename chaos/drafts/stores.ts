@@ -4,6 +4,7 @@ import { kindOf } from "../../harness/docker/file/kinds.ts";
 import type { StackNode } from "../../harness/docker/file/stack.ts";
 import type { Services } from "../../harness/rig/services.ts";
 import { countedOf, startersOf } from "../../harness/servers/external/entrances/starters.ts";
+import { count } from "../../harness/workload/requests/commands/count.ts";
 import { unique } from "./plan.ts";
 import { wordsOf } from "./words.ts";
 
@@ -30,7 +31,6 @@ export interface Stores {
 
 const LOOK_MS = 30_000;
 const SQLITE_NAME = /\.(db|db3|sqlite3?)$/i;
-const SQLITE_START = "SQLite format 3\0";
 const PASSING =
   /(^|[/._-])(logs?|te?mp|cache|pycache|sessions?|queues?|wal|shm|journal|lock)($|[/._-])/i;
 /** A path that is syntax in a request file is left out. */
@@ -80,7 +80,7 @@ export async function placesOf(
   for (const stored of after) {
     const place = { service: stored.service, path: posix.join(stored.path, stored.file) };
     const isLikely = SQLITE_NAME.test(place.path) && !PASSING.test(stored.file);
-    if (isLikely && old.has(keyOf(stored)) && (await isSqlite(place, services)))
+    if (isLikely && old.has(keyOf(stored)) && (await hasLastingData(place, services)))
       databases.push(place);
   }
   const folders = after
@@ -95,11 +95,10 @@ export async function placesOf(
   return [...servers, ...likely.filter(({ path }) => PLAIN_PATH.test(path))];
 }
 
-async function isSqlite(place: Path, services: Services): Promise<boolean> {
-  const found = await services.inspect({ ...place, timeoutMs: LOOK_MS });
-  return (
-    "bytes" in found && found.bytes.toString("latin1", 0, SQLITE_START.length) === SQLITE_START
-  );
+/** Whether it is a SQLite database, and holds more than a log, a cache or sessions. */
+async function hasLastingData(place: Path, services: Services): Promise<boolean> {
+  const look = await count({ kind: "count", ...place }, services, LOOK_MS);
+  return !("error" in look) && [...look.keys()].some((table) => !PASSING.test(table));
 }
 
 function isBelow(inner: Path, outer: Path): boolean {

@@ -55,6 +55,7 @@ export class Trial {
   readonly #clock = realClock(() => 1_000 * performance.now());
   /** A setup may succeed only once on a stack, so later drafts get the replies to the first. */
   readonly #setupReplies = new Map<string, readonly HttpReply[]>();
+  readonly #setupId = nextId();
 
   constructor(stack: TrialStack, setting: TrialSetting) {
     this.#stack = stack;
@@ -151,7 +152,12 @@ export class Trial {
       // This hands out what the proof has learnt.
       precedesRestart: true,
       options: { drainMs: this.#patienceMs },
-      earlierSetup: { id: nextId(), drawn: [], replies, refusals: { statuses: [], pages: [] } },
+      earlierSetup: {
+        id: this.#setupId,
+        drawn: [],
+        replies,
+        refusals: { statuses: [], pages: [] },
+      },
     });
   }
 

@@ -39,7 +39,7 @@ export function fillField(field: Field, step: Step, context: Context): readonly 
   const link = step.links.get(field);
   if (link !== undefined && link.kind !== "name")
     return [value.slice(0, -link.value.length), referenceTo(link, plan)];
-  const isOwn = step.isRepeated && plan.marked.has(value);
+  const isOwn = step.takesId && plan.marked.has(value);
   const isKey = isUuid(value) && (place === "path" || isKeyName(name));
   // A request may have a user's name where the password, which equals it, is not meant.
   const isRepeat =
@@ -49,7 +49,8 @@ export function fillField(field: Field, step: Step, context: Context): readonly 
     const [scheme = ""] = name === "authorization" ? (/^[A-Za-z]+ +/.exec(value) ?? []) : [];
     return [scheme, { name: secretNameOf(field), secret: value.slice(scheme.length) }];
   }
-  const takesId = isOwn && (place !== "path" || link !== undefined || step.entry.status === 201);
+  const takesId =
+    isOwn && (place !== "path" || link !== undefined || field === step.segments.at(-1));
   if (isUuid(value)) return takesId ? [`${value.slice(0, -12)}aa`, ID] : [value];
   const isToken = isOpaque(value) && /^[A-Za-z\d]+$/.test(value);
   const pieces = isToken ? [{ name: "secret", secret: value }, ""] : withoutSecrets(value, context);

@@ -11,6 +11,8 @@ const SECRET_WORD = /^(pin|otp|totp|cvv|cvc|csrf|xsrf|\w*nonce|jwt|passwd)$/;
 const PASSWORD = /passw|pwd|^pass$/i;
 const PASSWORD_IN_URL = /:\/\/[^\s/:@]*:[^\s/@]+@/;
 const DATE = /^\d{4}-\d\d-\d\d/;
+/** Such as `ReleaseNotes`. */
+const JOINED_WORDS = /^(?:[A-Z][a-z]{3,}){2,}$/;
 const OPAQUE_LENGTH_MIN = 12;
 /** They say nothing about what a request writes. */
 const FILLER = /^(api|v\d+|rest|admin|index|php|json|html|ajax|\d+)$/;
@@ -36,7 +38,8 @@ export function isUuid(value: string): boolean {
 /** Whether it looks generated, as a token or a random key does. */
 export function isOpaque(value: string): boolean {
   const isToken = /^[\w.~+/=:|%-]+$/.test(value) && !/^\/|:\/\//.test(value) && !DATE.test(value);
-  return isToken && value.length >= OPAQUE_LENGTH_MIN && !isWording(value);
+  const isWords = isWording(value) || JOINED_WORDS.test(value);
+  return isToken && value.length >= OPAQUE_LENGTH_MIN && !isWords;
 }
 
 /** Whether a path's segment has the form of a key. */

@@ -47,6 +47,15 @@ await t.test("an update follows its subject, whose parent is setup", async (t) =
   t.ok(lines.includes("Authorization: Bearer {{setup_login.response.body.$.token}}"));
 });
 
+await t.test("a reply that repeats its parent's name has not made that parent", async (t) => {
+  const kinds = ["posts", "users"].flatMap((tableId, id) => [
+    { line: `POST /${tableId}/rows`, body: { title: "Tea" }, reply: { id: `r000${id}`, tableId } },
+    { line: `DELETE /${tableId}/rows/r000${id}` },
+  ]);
+  const { drafts } = await drafted(t, kinds);
+  t.equal(drafts.at(-1)?.label, "DELETE /users/rows/*");
+});
+
 await t.test("a form takes its token from its page, and its key from a redirect", async (t) => {
   const form = (line: string, fields: string, Location: string): Exchange => ({
     line,
