@@ -112,6 +112,17 @@ function folderOf({ service, path, file }: Stored): Path {
   return { service, path: posix.join(path, ...names.slice(0, end < 0 ? undefined : end)) };
 }
 
+/**
+ * Adds the line by which the proof would accept that rows vanish, if only sessions, a cache or a log
+ * lose them. The user decides about any other table.
+ * @param hint of the proof's failure
+ */
+export function allowingExpiry(text: string, read: string, hint: string): string {
+  const [line, tables = ""] = /^# @allow loss (.+)$/m.exec(hint) ?? [];
+  if (!tables.split(" ").every((table) => PASSING.test(table))) return text;
+  return text.replace(`### ${read}\n`, (start) => `${start}${line}\n`);
+}
+
 export function renderCounts(places: readonly Place[]): string {
   const names = new Set<string>();
   const counts = places.map(({ service, path }) => {

@@ -20,7 +20,7 @@ import { nameOf } from "../../harness/workload/requests/syntax/roles.ts";
 import { stamped } from "./folder.ts";
 import type { Host } from "./origins.ts";
 import type { TrialStack } from "./stack.ts";
-import { filesIn, placesOf, renderCounts, type Stores } from "./stores.ts";
+import { allowingExpiry, filesIn, placesOf, renderCounts, type Stores } from "./stores.ts";
 
 /** `login`: a request of setup.http. `setup`: one of the draft's own setup. */
 export type Stage = "syntax" | "login" | "setup" | "write" | "store" | "proof";
@@ -100,8 +100,20 @@ export class Trial {
     });
     if (failure !== undefined) return { text, failure };
     if (text === draft) return { text, failure: { stage: "store", message: "no store was found" } };
-    const unproven = await this.#withLoad(text, path, "proof", async (load, file, identity) => {
-      await load.prove(this.#patienceMs);
+    const outcome = await this.#prove(text, path);
+    return outcome.text === text ? outcome : this.#prove(outcome.text, path);
+  }
+
+  /** A failure may come with a text that is worth another attempt. */
+  async #prove(draft: string, path: string): Promise<Outcome> {
+    let text = draft;
+    const unproven = await this.#withLoad(draft, path, "proof", async (load, file, identity) => {
+      await load.prove(this.#patienceMs).catch((error: unknown) => {
+        if (!(error instanceof HarnessError)) throw error;
+        const read = file.reads.find(({ at }) => error.message.startsWith(`${at}:`));
+        if (read !== undefined) text = allowingExpiry(draft, read.name, error.hint);
+        throw error;
+      });
       const { lessons } = setupSentTo(identity) ?? {};
       if (lessons !== undefined && !showsLastRequest(file, lessons))
         throw new UsageError(`${file.write.at}: this request changes no store`, "Correct it.");

@@ -1,7 +1,7 @@
-/** Which files of a volume a draft counts. */
+/** Which files of a volume a draft counts, and which tables may lose rows. */
 import start from "@sqlite.org/sqlite-wasm";
 import t from "tap";
-import { placesOf } from "../../../chaos/drafts/stores.ts";
+import { allowingExpiry, placesOf } from "../../../chaos/drafts/stores.ts";
 import type { Services } from "../../../harness/rig/services.ts";
 
 const { oo1, capi } = await start();
@@ -29,4 +29,14 @@ await t.test("a SQLite file is counted unless it holds only a log", async (t) =>
   const stored = [...files.keys()].map((file) => ({ ...volume, file }));
   const places = await placesOf({ servers: [], volumes: [volume] }, services, stored, stored);
   t.same(places, [{ service: "app", path: "/data/main.db" }]);
+});
+
+await t.test("only sessions, a cache or a log may lose rows without the user's consent", (t) => {
+  const text = "### read_db\nCOUNT db\n";
+  const allowing = (tables: string): string =>
+    allowingExpiry(text, "read_db", `Add this line:\n# @allow loss ${tables}\n See the manual.`);
+  t.equal(allowing("user_sessions"), "### read_db\n# @allow loss user_sessions\nCOUNT db\n");
+  t.equal(allowing("cache orders"), text);
+  t.equal(allowingExpiry(text, "read_db", "Correct the path."), text);
+  t.end();
 });
