@@ -29,7 +29,8 @@ const SPELLED_OUT = ["bed", "level", "guest", "workload"];
 export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: Place): Campaign {
   const scope = scopeOf(scenario, flags);
   const { profile, level, subject, guest, workload, first, last } = scope;
-  const files = [guest ?? "", workload ?? ""].filter(isAbsolute);
+  const ofGuest = guestOf({ guest }).source?.files ?? [guest ?? ""];
+  const files = [...ofGuest, workload ?? ""].filter(isAbsolute);
   const isPortable = subject === undefined && files.length === 0;
   if (flags.queue !== undefined && !isPortable) {
     throw new UsageError(
