@@ -14,7 +14,7 @@ export const TURNS = [
   [
     ...filesIn("e2e/compose", ["bed", "levels", "limits", "members", "promises", "service"]),
     ...filesIn("e2e", ["compose/causes", "compose/stack", "native/image", "systems/gallery"]),
-    ...filesIn("e2e/compose", ["cut-disk", "game-day", "recording"]),
+    ...filesIn("e2e/compose", ["cut-disk", "first-boot", "game-day", "recording"]),
   ],
   filesIn("e2e/stacks", [
     "cells",

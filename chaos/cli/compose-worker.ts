@@ -24,9 +24,10 @@ import { SENT_INPUTS_VARIABLE } from "../../harness/workload/requests/syntax/inp
 import { invariant } from "../../node/core/invariant.ts";
 import { bedStarter } from "../run/beds.ts";
 import { withApplicationErrors } from "../run/compose/application-logs.ts";
+import { EarlyProofs } from "../run/compose/early-proofs.ts";
 import { entranceOf } from "../run/compose/kept-project.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
-import { workerServices } from "../run/compose/services.ts";
+import { servingHostOf, workerServices } from "../run/compose/services.ts";
 import { type KeptProject, type LeftBehind, runScenario } from "../run/run.ts";
 import { openCluster } from "../run/suite/cluster.ts";
 import type { ClusterDriver, Injected } from "../run/suite/contract.ts";
@@ -53,6 +54,8 @@ const onProgress: CallerCalls["progress"] = (...told) => void caller.progress(..
 const faults: Injected[] = [];
 let cluster: ClusterDriver | null = null;
 let running: Rig | null = null;
+let earlyProofs: EarlyProofs | null = null;
+let servedAtMs = 0;
 let eventsSent = 0;
 let wait = { isOver: false };
 
@@ -88,6 +91,7 @@ async function withCluster<Result>(act: (open: ClusterDriver) => Promise<Result>
 async function startApplication(rig: Rig): Promise<void> {
   running = rig;
   const application = await caller.startApplication();
+  servedAtMs = rig.now() / 1_000;
   if (application !== null) rig.report("application", application);
   const service = await caller.receiver();
   if (service !== undefined) rig.report("write-receiver", { service });
@@ -124,7 +128,13 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       await rig.release();
       await caller.keep({ verdict, entrance: entranceOf(rig) });
     };
+    const beforeLoad = async (rig: Rig): Promise<void> => {
+      if (service === undefined) return;
+      earlyProofs = new EarlyProofs(rig, plan, signal);
+      await caller.beforeLoad({ host: servingHostOf(rig) ?? "", tookMs: servedAtMs });
+    };
     const outcome = await runScenario(plan, {
+      beforeLoad,
       startBed: async (spec, run) =>
         withApplicationErrors(await startBed(spec, run), () => caller.readErrors()),
       runRoot: STATE,
@@ -174,6 +184,10 @@ const calls: WorkerCalls<PointJob, PointResult> = {
       env[SENT_INPUTS_VARIABLE] = SENT_INPUTS;
     }
     await loadWorkload(workload, "/");
+  },
+  prove(load) {
+    invariant(earlyProofs !== null, "a proof is sent only to a guest that is up");
+    return earlyProofs.prove(load);
   },
   accepts,
   reportStart: (start) => running?.report("started", start),

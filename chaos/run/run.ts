@@ -53,6 +53,8 @@ export interface RunOptions {
   readonly spare?: Spare | undefined;
   /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
+  /** Called once the guest is up. An error breaks the run. */
+  readonly beforeLoad?: ((rig: Rig) => Promise<void>) | undefined;
   /** Hands the cluster to the user after the run. The teardown waits for it. */
   readonly keep?: (cluster: Rig | KeptProject, left: LeftBehind) => Promise<void>;
   /** False writes no files, for simulated runs, which can be repeated. Default true. */
@@ -161,6 +163,8 @@ async function perform(plan: Plan, record: RunRecord, options: RunOptions): Prom
     const rig = await startBed(plan.topology, start);
     session = new RunSession(rig, { plan, record, faults, onProgress, signal });
     await session.untilRedundant();
+    const { beforeLoad } = options;
+    if (beforeLoad !== undefined) await session.interruptibly(() => beforeLoad(rig));
     if (rig.real !== undefined) stopWatch = watchGuestFailures(rig, onProgress);
     const workload = await session.startLoad();
     const { injections } = session;

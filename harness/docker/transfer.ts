@@ -37,7 +37,7 @@ const sourceFlag = (path: string): string =>
   mountFlag("type=bind", `source=${path}`, "target=/from", "readonly");
 
 /** With this name, the container is removed with the project. */
-function helperFlags({ name }: RunProject): readonly string[] {
+export function helperFlags({ name }: Pick<RunProject, "name">): readonly string[] {
   return [`--name=${name}_copy-${randomBytes(4).toString("hex")}`, "--network=none"];
 }
 

@@ -61,20 +61,27 @@ export interface ProjectContext extends Pick<RunOptions, "deferRemoval"> {
   readonly signal?: AbortSignal | undefined;
   /** With a protected service, a request file or a URL starts the whole stack. */
   readonly workload?: string | undefined;
+  /** Called once the containers of a compose guest's project exist, before any starts. */
+  readonly onCreated?: ((created: Created) => Promise<void>) | undefined;
   /** Called before the hosts of a compose guest start, so that the worker can load meanwhile. */
   readonly onControllerUp?: (project: RunProject<Origin>) => void;
 }
 
-export interface Deployed {
+export interface Created {
   readonly project: RunProject<Origin>;
+  /** Faultline's own image. */
+  readonly image: string;
+  /** Present if the services around a protected one run too. */
+  readonly application?: Application;
+}
+
+export interface Deployed extends Created {
   /** The text of its compose file, which may hold secrets. */
   readonly file: string;
   /** The port on which its switches accept clients. */
   readonly clientPort: number;
   /** Present for a protected service. */
   readonly around?: FieldsOf<"application">;
-  /** Present if the services around it run too. */
-  readonly application?: Application;
 }
 
 const PROGRESS_EVERY_MS = 8_000;
@@ -215,16 +222,17 @@ async function startAlone(
   spec: ClusterSpec,
   context: ProjectContext,
 ): Promise<Deployed> {
-  const { file, clientPort, members } = alone;
+  const { file, image, clientPort, members } = alone;
   const services = clusterServicesOf(spec);
   await buildImage(project, alone, context);
   context.onProgress(`starting Compose project ${project.name}`);
   if (members === undefined) await project.compose(file, "up", "-d", "--no-build", ...services);
   else {
     await project.compose(file, "up", "--no-start", "--no-build", ...services);
+    await context.onCreated?.({ project, image });
     await startContainers(project, { file, services, members }, context.onControllerUp);
   }
-  return { project, file, clientPort };
+  return { project, image, file, clientPort };
 }
 
 async function startWithApplication(
@@ -259,8 +267,9 @@ async function startWithApplication(
   await project.docker("volume", "create", ROOTS_VOLUME);
   await application.create(cluster);
   await copyFolders(copies, transfer);
+  await context.onCreated?.({ project, image, application });
   await application.startEarly();
   onProgress("starting the cluster's containers");
   await startContainers(project, { file, services: cluster, members }, context.onControllerUp);
-  return { project, file, clientPort: ports.outline.ports[0] ?? 0, application };
+  return { project, image, file, clientPort: ports.outline.ports[0] ?? 0, application };
 }

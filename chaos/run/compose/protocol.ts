@@ -24,6 +24,7 @@ import type { HandFault } from "../../plan/steps.ts";
 import type { RunOutcome } from "../run.ts";
 import type { Cluster, Host } from "../suite/contract.ts";
 import type { ClusterOptions } from "../suite/options.ts";
+import type { ProofOutline } from "./proof-outline.ts";
 
 /** The methods of `Cluster` that take and return plain data. */
 export type PlainMethod =
@@ -51,6 +52,14 @@ interface RunDetails {
   readonly isKept: boolean;
 }
 
+/** A compose guest that is up, and has had no request yet. */
+export interface BootState {
+  /** The host that runs it. */
+  readonly host: string;
+  /** From the start of the hosts until the whole stack served. */
+  readonly tookMs: number;
+}
+
 export interface KeptState {
   readonly verdict: RunOutcome["verdict"];
   /** Where `in-member` works: the Compose service of the active host, or the controller. */
@@ -74,6 +83,8 @@ export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   addSecrets(patterns: readonly SecretPattern[]): void;
   /** Loads the request file or URL that the user named. Call it before the job. */
   loadRequests(workload: string, inputs: SentInputs | null): Promise<void>;
+  /** Sends the proof of a loaded request file. Call it only during `CallerCalls.beforeLoad`. */
+  prove(load: Plan["workload"]): Promise<ProofOutline>;
   /** Whether a service of the application has opened this port. */
   accepts(address: Address): Promise<boolean>;
   /** Records that a service of the application has ended, with the last lines of its log. */
@@ -119,6 +130,8 @@ export interface CallerCalls<PointResult = unknown> extends ServiceCalls {
   addSecret(pattern: SecretPattern): void;
   /** Starts the application, if there are requests, once the protected service serves. */
   startApplication(): Promise<FieldsOf<"application"> | null>;
+  /** A run's load waits for it. */
+  beforeLoad(state: BootState): Promise<void>;
   /** The service of the application that gets the writes, if one does. */
   receiver(): string | undefined;
   readErrors(): Promise<readonly ServiceError[]>;

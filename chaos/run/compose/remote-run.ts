@@ -9,10 +9,22 @@ import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../run.ts";
-import type { ProjectContext } from "./deploy.ts";
+import type { Deployed, ProjectContext } from "./deploy.ts";
 import { guideTo } from "./kept-project.ts";
-import type { RemoteOutcome } from "./protocol.ts";
-import { startSession } from "./session.ts";
+import type { ProofOutline } from "./proof-outline.ts";
+import type { BootState, RemoteOutcome } from "./protocol.ts";
+import { loadRequests, type Session, startSession } from "./session.ts";
+
+export interface Booted extends BootState {
+  readonly deployed: Deployed;
+  /** Sends the proof of any request file. @throws HarnessError BAD_REQUESTS, WORKLOAD_FAILED */
+  prove(load: Plan["workload"]): Promise<ProofOutline>;
+}
+
+/** What the caller does around the boot of a compose guest. An error breaks the run. */
+export interface BootSteps extends Pick<ProjectContext, "onCreated"> {
+  beforeLoad?(booted: Booted): Promise<void>;
+}
 
 /** The request files that have failed after a native setup. Later runs send them only to the VM. */
 const keptForVm = new Set<string>();
@@ -25,8 +37,9 @@ export async function runInCompose(
   plan: Plan,
   options: RunOptions,
   env: ProjectContext["env"],
+  steps: BootSteps = {},
 ): Promise<RunOutcome> {
-  const { isSetupInDoubt, ...outcome } = await runOnce(plan, options, env);
+  const { isSetupInDoubt, ...outcome } = await runOnce(plan, options, env, steps);
   const { broken } = outcome.verdict;
   const isOfRequests = broken?.code === "BAD_REQUESTS" || broken?.code === "WORKLOAD_FAILED";
   if (!isOfRequests || isSetupInDoubt !== true || options.signal?.aborted === true) return outcome;
@@ -34,24 +47,27 @@ export async function runInCompose(
   options.onProgress("starting again, to send the setup only to the VM");
   keptForVm.add(plan.workload.name);
   rmSync(outcome.folder, { recursive: true });
-  return runOnce(plan, options, env);
+  return runOnce(plan, options, env, steps);
 }
 
 async function runOnce(
   plan: Plan,
   options: RunOptions,
   env: ProjectContext["env"],
+  { onCreated, beforeLoad }: BootSteps,
 ): Promise<RemoteOutcome> {
   const { runRoot: root, startedAt, commit, onProgress, signal } = options;
   let folder: string | undefined;
   let verdict: VerdictDocument | undefined;
   try {
-    const session = await startSession(plan.topology, {
+    const session: Session = await startSession(plan.topology, {
       env,
       onProgress,
       signal,
       deferRemoval: options.deferRemoval,
       workload: plan.workload.name,
+      onCreated,
+      beforeLoad: async (state) => beforeLoad?.(bootedOf(session, state, plan)),
       async keep({ verdict, entrance }, deployed) {
         const guide = await guideTo(deployed, plan.topology, entrance);
         await options.keep?.({ guide }, { verdict, faults: [], known: [] });
@@ -78,6 +94,18 @@ async function runOnce(
     // Write the same record as for any other test bed that fails to start.
     return runScenario(plan, { ...options, startBed: () => Promise.reject(error as Error) });
   }
+}
+
+function bootedOf(session: Session, state: BootState, plan: Plan): Booted {
+  return {
+    ...state,
+    deployed: session.deployed,
+    async prove(load) {
+      await loadRequests(session, load.name);
+      // The run's clients read the file that was loaded last.
+      return session.worker.prove(load).finally(() => loadRequests(session, plan.workload.name));
+    },
+  };
 }
 
 /** Points hints at the copy of the record, because the container's folder is removed. */

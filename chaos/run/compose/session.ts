@@ -39,6 +39,7 @@ type KeepProject = (state: KeptState, deployed: Deployed) => Promise<void>;
 
 export interface Session<Calls extends object = WorkerCalls> {
   readonly worker: BirpcReturn<Calls, CallerCalls>;
+  readonly deployed: Deployed;
   /** The application runs, and none of its services starts after the guest. */
   readonly isGuestLast: boolean;
   /** Where a switch's client port is published. */
@@ -55,10 +56,12 @@ export interface Session<Calls extends object = WorkerCalls> {
 export async function startSession<Job = never, Result = unknown>(
   spec: ClusterSpec,
   context: ProjectContext &
-    Partial<Pick<CallerCalls<Result>, "update" | "answer">> & { readonly keep?: KeepProject },
+    Partial<Pick<CallerCalls<Result>, "update" | "answer" | "beforeLoad">> & {
+      readonly keep?: KeepProject;
+    },
 ): Promise<Session<WorkerCalls<Job, Result>>> {
   const { env, signal, onProgress: progress, update = () => false, workload = "" } = context;
-  const { answer = () => undefined } = context;
+  const { answer = () => undefined, beforeLoad = () => Promise.resolve() } = context;
   requireContainers(systemOf(spec).topology(spec).hosts);
   // Refuses a bad value before anything is built.
   startTimeoutIn(env);
@@ -79,6 +82,7 @@ export async function startSession<Job = never, Result = unknown>(
       progress,
       update,
       answer,
+      beforeLoad,
       keep: async (state) => context.keep?.(state, deployed),
       startApplication,
       ...questionsTo(application),
@@ -97,6 +101,7 @@ export async function startSession<Job = never, Result = unknown>(
   signal?.addEventListener("abort", interrupt);
   const session: Session<WorkerCalls<Job, Result>> = {
     worker,
+    deployed,
     isGuestLast: application?.late.length === 0,
     async clientAddress(site) {
       const inner = String(deployed.clientPort);
@@ -162,11 +167,18 @@ async function sendInputs<Job, Result>(
   try {
     await session.worker.addSecrets(sharedSecrets());
     if (workload === undefined) return;
-    await session.worker.loadRequests(workload, traitsOf(workload).requests?.inputs() ?? null);
+    await loadRequests(session, workload);
   } catch (error: unknown) {
     await session.end(undefined);
     throw error;
   }
+}
+
+export function loadRequests(
+  { worker }: { readonly worker: Pick<Session["worker"], "loadRequests"> },
+  workload: string,
+): Promise<void> {
+  return worker.loadRequests(workload, traitsOf(workload).requests?.inputs() ?? null);
 }
 
 async function saveRecord(

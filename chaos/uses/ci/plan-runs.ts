@@ -13,7 +13,10 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunSettings } from "../../plan/settings.ts";
 import { bedStarter } from "../../run/beds.ts";
+import type { BootSteps } from "../../run/compose/remote-run.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
+import type { OnProgress } from "../../run/session.ts";
+import type { FirstBoots } from "./first-boots.ts";
 import type { Place } from "./types.ts";
 
 export interface PlanRunsAsked
@@ -25,17 +28,22 @@ export interface PlanRunsAsked
   readonly commit: string;
 }
 
+/** What a run takes over from others. */
+export interface Shared extends Pick<StartContext, "spare"> {
+  readonly firstBoots?: FirstBoots | undefined;
+}
+
 export type RunPlan = (
   plan: Plan,
-  how: Pick<RunOptions, "replayOf" | "onProgress" | "keep" | "isRecorded"> &
+  how: Pick<RunOptions, "replayOf" | "keep" | "isRecorded"> &
     Partial<Pick<RunOptions, "startBed">> &
-    Pick<StartContext, "spare">,
+    Shared & { readonly onProgress: OnProgress },
 ) => Promise<RunOutcome>;
 
 /** The run rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
 export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
   const environment = factsOfMachine();
-  return async (plan, { spare, ...how }) => {
+  return async (plan, { spare, firstBoots, ...how }) => {
     const { hostCommand, ssh } = asked;
     if (usesRealSites(plan.bed) && ssh === undefined) {
       throw new UsageError(
@@ -59,8 +67,12 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
     };
     if (!usesContainers(plan.bed)) return runScenario(plan, options);
     const { runInCompose } = await import("../../run/compose/remote-run.ts");
-    const outcome = await runInCompose(plan, options, place.env);
-    recordRevision(outcome.folder, place);
-    return outcome;
+    const run = async (steps?: BootSteps): Promise<RunOutcome> => {
+      const own = { ...options, startedAt: new Date() };
+      const outcome = await runInCompose(plan, own, place.env, steps);
+      recordRevision(outcome.folder, place);
+      return outcome;
+    };
+    return firstBoots?.run({ plan, run, say: (line) => how.onProgress(line, true) }) ?? run();
   };
 }

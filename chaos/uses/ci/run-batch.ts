@@ -15,12 +15,15 @@ import type { Plan } from "../../plan/plan.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import type { OnProgress } from "../../run/session.ts";
 import { Neighbours } from "./container-jobs.ts";
+import { FirstBoots } from "./first-boots.ts";
 import { drain, type Jobs, openJobs } from "./jobs.ts";
 import type { Task } from "./plan-batch.ts";
+import type { Shared } from "./plan-runs.ts";
 import { processorOf } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
 type Runner = (task: Task) => Promise<RunOutcome>;
+type How = Place & Pick<BatchOptions, "onLongWait" | "containerJobs"> & Pick<Shared, "firstBoots">;
 
 export interface BatchOptions {
   /** Threads for simulated runs. Default: one for each core. */
@@ -42,8 +45,12 @@ export async function runBatch(
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const runs: RunEntry[] = [];
-  const runOn = (list: readonly Task[], pools: readonly Jobs[], atOnce = 1): Promise<void> => {
-    const how = { ...place, onLongWait, containerJobs: atOnce };
+  const runOn = (
+    list: readonly Task[],
+    pools: readonly Jobs[],
+    own?: Partial<How>,
+  ): Promise<void> => {
+    const how = { ...place, onLongWait, ...own };
     const queue = list.values();
     const take = (): Task | undefined => queue.next().value;
     return runTasks(take, pools, how, ({ scenario, seed }, outcome, began) => {
@@ -60,7 +67,13 @@ export async function runBatch(
   const contained = real.filter(({ scenario }) => usesContainers(scenario.bed));
   const others = real.filter((task) => !pinnable.includes(task) && !contained.includes(task));
   await runOn(pinnable, pinned);
-  await runOn(contained, [], containerJobs);
+  const plans = contained.map(({ scenario, seed }) => scenario.planFor(seed));
+  const firstBoots = new FirstBoots(plans, containerJobs);
+  try {
+    await runOn(contained, [], { containerJobs, firstBoots });
+  } finally {
+    await firstBoots.remove();
+  }
   await runOn(others, []);
   return inRunOrder(runs);
 }
@@ -72,7 +85,7 @@ export async function runBatch(
 export async function runTasks(
   take: () => Task | undefined,
   pools: readonly Jobs[],
-  how: Place & Pick<BatchOptions, "onLongWait" | "containerJobs">,
+  how: How,
   onOutcome: (task: Task, outcome: RunOutcome, began: number) => void,
 ): Promise<void> {
   const { signal } = how;
@@ -155,18 +168,15 @@ export function longWaitsOf(name: string, progress: BatchOptions["onLongWait"]):
 }
 
 /** A cluster in containers has its own harness, so one thread can drive several. */
-function runnersHere({
-  signal,
-  onLongWait,
-  containerJobs = 1,
-}: Place & Pick<BatchOptions, "onLongWait" | "containerJobs">): readonly Runner[] {
-  if (containerJobs === 1) return [(task) => runHere(task, task.scenario.name, onLongWait)];
+function runnersHere(how: How): readonly Runner[] {
+  const { signal, onLongWait, containerJobs = 1 } = how;
+  if (containerJobs === 1) return [(task) => runHere(task, task.scenario.name, how)];
   const neighbours = new Neighbours();
   const runner: Runner = (task) => {
     const name = `${task.scenario.name}, seed ${task.seed}`;
     const onDoubt = (doubt: string, { folder }: RunOutcome): void =>
       onLongWait?.(`${name} ${doubt} beside other clusters (${folder}); repeating it alone`);
-    return neighbours.run(() => runHere(task, name, onLongWait), signal, onDoubt);
+    return neighbours.run(() => runHere(task, name, how), signal, onDoubt);
   };
   return Array.from({ length: containerJobs }, () => runner);
 }
@@ -174,10 +184,12 @@ function runnersHere({
 async function runHere(
   { scenario, seed }: Task,
   name: string,
-  progress: BatchOptions["onLongWait"],
+  { onLongWait, firstBoots }: How,
 ): Promise<RunOutcome> {
-  const shown = isSimulated(scenario.bed) ? undefined : progress;
-  const outcome = await scenario.run(scenario.planFor(seed), longWaitsOf(name, shown));
+  const shown = isSimulated(scenario.bed) ? undefined : onLongWait;
+  const outcome = await scenario.run(scenario.planFor(seed), longWaitsOf(name, shown), {
+    firstBoots,
+  });
   // A simulated run never yields to the event loop, which has to deliver Ctrl-C.
   await setImmediate();
   return outcome;

@@ -19,7 +19,7 @@ import {
   usesServices,
 } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
-import type { StartContext, SystemDefinition } from "../../../harness/rig/definition.ts";
+import type { SystemDefinition } from "../../../harness/rig/definition.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -52,7 +52,7 @@ import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import type { OnProgress } from "../../run/session.ts";
 import { repeatAfterLateJobs } from "./late-jobs.ts";
 import { pastedCommand } from "./pasted-command.ts";
-import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
+import { type PlanRunsAsked, planRunner, type Shared } from "./plan-runs.ts";
 import { namedAfterFile } from "./request-folder.ts";
 import type { Place } from "./types.ts";
 
@@ -98,7 +98,7 @@ export interface ScenarioRuns {
   run(
     plan: Plan,
     onProgress: OnProgress,
-    how?: Pick<RunOptions, "keep"> & Pick<StartContext, "spare">,
+    how?: Pick<RunOptions, "keep"> & Shared,
   ): Promise<RunOutcome>;
 }
 

@@ -108,10 +108,14 @@ async function askAll(
   await Promise.all(running.map((name) => nodes.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
 }
 
-/** `limits` and native-proof.ts send a setup from this process, which the clients must not repeat. */
-function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
-  const setup = setupSentTo(real);
-  if (setup === undefined) return undefined;
+/**
+ * This process may have sent a setup, which the clients must not repeat. They do repeat a proof,
+ * unless it was sent to spare them the emulator (native-proof.ts).
+ */
+function saveSetup(real: Nodes["bed"]["real"], spec: ClusterSpec): string | undefined {
+  const sent = setupSentTo(real);
+  if (sent === undefined) return undefined;
+  const setup = isCheckpointed(spec) ? sent : { ...sent, lessons: undefined };
   mkdirSync(real.privateDir, { recursive: true, mode: 0o700 });
   const file = join(real.privateDir, "setup.json");
   writeFileSync(file, JSON.stringify(setup), { mode: 0o600 });
@@ -138,7 +142,7 @@ function startClients(
     env: run.env,
     spec,
     targets,
-    setupFile: saveSetup(bed.real),
+    setupFile: saveSetup(bed.real, run.spec),
     secretsFile: files.secretsFile,
     runDir: bed.real.runDir,
     clock: bed.clock,

@@ -24,6 +24,7 @@ import {
   lockstepFalseFailovers,
   simulatedFalseFailovers,
 } from "./false-failovers.ts";
+import { firstBoot } from "./first-boot.ts";
 import { headline } from "./headline.ts";
 import { images } from "./images.ts";
 import { judgeCost } from "./judge.ts";
@@ -131,6 +132,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "count-cost": { title: "A run of the guest book with `COUNT`, `compose`", measure: countCost },
   "count-look": { title: "One look of `COUNT`", measure: countLook },
   recording: { title: "Drafts from a long recording", measure: recording },
+  "first-boot": { title: "Eight files after one slow first boot, `compose`", measure: firstBoot },
   "stack-run": { title: "A passing run of the whole guest book, `compose`", measure: stackRun },
   limits: { title: "Distance sweeps", measure: limits },
   answer: { title: "The distance guide's answer, `compose`", measure: answerTime },

@@ -30,6 +30,8 @@ export const RUN = "/dev/shm/guest";
 export const LOGIN_FILE = `${STATE}/login.json`;
 /** While the controller keeps this file, the members of a native set-up keep running. */
 export const HOLD_FILE = `${STATE}/hold-set-up`;
+/** If this archive of an earlier first boot exists, scripts/boot.sh starts from its files. */
+export const COPY_FILE = `${STATE}/first-boot.tar`;
 /** In `extra_hosts`, Docker replaces this with its machine's address. A host knows that by this name. */
 export const HOST_GATEWAY = "host-gateway";
 /** The deadline of a boot. Init scripts may load a large dump. */

@@ -9,6 +9,14 @@ trap '[ $? = 0 ] || echo "failed supervisor" >&4' EXIT
 mkdir "$run"
 mkfifo "$run/end"
 
+# A run may start from the files of an earlier first boot (copy.sh).
+copy=/state/first-boot.tar
+if [ -e "$copy" ]; then
+  tar --extract --numeric-owner --xattrs --xattrs-include='*' --directory="$1" --file="$copy"
+  rm "$copy"
+  echo "The volume starts from a copy of this command's first boot."
+fi
+
 # A signal may interrupt the open of a pipe (conditions.sh).
 ask_to_stop() { until echo stop >"$run/end"; do sleep 0.01; done; }
 
