@@ -1,44 +1,52 @@
-/** What a `COUNT` read adds to a run of the guest book. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+/** The README's passing and failing run of the guest book, against those of 0.13.0. */
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { median } from "simple-statistics";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Bench } from "./bench.ts";
 import { command } from "./failovers.ts";
+import { releasedRoot } from "./released-build.ts";
 import { atMost, fact, type Row } from "./row.ts";
 
 const EXAMPLE = "./docs/examples/guestbook";
-const BY_ID = `${EXAMPLE}/by-id.http`;
+const RUN = `run level2/kill-active --guest ${EXAMPLE}/compose.yml --workload ${EXAMPLE}/requests.http`;
+const CASES = [
+  { verdict: "pass", flags: "--failovers 10", transaction: "on", ratioMax: 1.1 },
+  {
+    verdict: "fail",
+    flags: "--failovers 10 --workload-option drainMs=5s",
+    transaction: "off",
+    ratioMax: 1,
+  },
+] as const;
 
 export async function countCost(bench: Bench): Promise<readonly Row[]> {
+  const roots = [await releasedRoot(bench.say, "ad1bec5a"), packageRoot()];
   const out = mkdtempSync(join(tmpdir(), "faultline-count-"));
-  const counted = join(out, "counted.http");
-  writeFileSync(counted, `${readFileSync(BY_ID, "utf8")}\n### read-tables\nCOUNT db\n`);
-  const verdicts: string[] = [];
-  const secondsOf = async (file: string, seed: number): Promise<number> => {
-    bench.say(`count-cost: ${file}, seed ${seed}`);
-    const inputs = ["--guest", `${EXAMPLE}/compose.yml`, "--workload", file];
-    const words = ["run", "level2/kill-active", ...inputs, "--seed", String(seed), "--out", out];
-    const { seconds, stdout } = await command(words, packageRoot());
-    verdicts.push((JSON.parse(stdout) as { readonly verdict: string }).verdict);
-    return seconds;
-  };
+  const rows: Row[] = [];
   try {
-    // The first run may build the images.
-    await secondsOf(BY_ID, 1);
-    const without: number[] = [];
-    const withCount: number[] = [];
-    for (let seed = 1; seed <= bench.count(2, 5); seed += 1) {
-      without.push(await secondsOf(BY_ID, seed));
-      withCount.push(await secondsOf(counted, seed));
+    // The first runs may build the images.
+    for (const root of roots) await command([...RUN.split(" "), "--out", out], root);
+    for (const { verdict, flags, transaction, ratioMax } of CASES) {
+      const times = roots.map((root) => ({ root, seconds: [] as number[] }));
+      for (let seed = 1; seed <= bench.count(1, 3); seed += 1) {
+        for (const { root, seconds } of times) {
+          bench.say(`count-cost: ${verdict} in ${root}, seed ${seed}`);
+          const words = [...`${RUN} ${flags} --seed ${seed}`.split(" "), "--out", out];
+          const run = await command(words, root, { TRANSACTION: transaction });
+          const found = (JSON.parse(run.stdout) as { readonly verdict: string }).verdict;
+          if (found !== verdict) throw new Error(`expected ${verdict} in ${root}, got ${found}`);
+          seconds.push(run.seconds);
+        }
+      }
+      const [released = 0, current = 0] = times.map(({ seconds }) => median(seconds));
+      rows.push(
+        fact(`A ${verdict} in 0.13.0 and now, s`, `${released.toFixed(1)}; ${current.toFixed(1)}`),
+        atMost(`The time of a ${verdict} over that of 0.13.0`, current / released, ratioMax),
+      );
     }
-    const both = [without, withCount].map((seconds) => median(seconds).toFixed(1));
-    return [
-      fact("A run without `COUNT` and with it, s", both.join("; ")),
-      atMost("What `COUNT` adds, s", median(withCount) - median(without), 5),
-      atMost("Runs that did not pass", verdicts.filter((one) => one !== "pass").length, 0),
-    ];
+    return rows;
   } finally {
     rmSync(out, { recursive: true, force: true });
   }

@@ -39,9 +39,10 @@ interface Measured {
 export async function command(
   words: readonly string[],
   root: string,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<Cost & { readonly stdout: string }> {
   const bin = join(root, "harness/cli/bin.js");
-  const options = { reject: false, stdin: "ignore", timeout: TIMEOUT_MS } as const;
+  const options = { reject: false, stdin: "ignore", timeout: TIMEOUT_MS, env } as const;
   const args = ["--import", REPORT_USAGE, bin, ...words, "--json"];
   const { stdout, stderr, durationMs } = await execa(process.execPath, args, options);
   if (stdout === "") throw new Error(stderr);

@@ -129,7 +129,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "10 failovers of Gitea, `compose`",
     measure: applicationSeries("gitea"),
   },
-  "count-cost": { title: "A run of the guest book with `COUNT`, `compose`", measure: countCost },
+  "count-cost": { title: "The guest book against 0.13.0, `compose`", measure: countCost },
   "count-look": { title: "One look of `COUNT`", measure: countLook },
   recording: { title: "Drafts from a long recording", measure: recording },
   "first-boot": { title: "Eight files after one slow first boot, `compose`", measure: firstBoot },
