@@ -281,7 +281,7 @@ await t.test("the record keeps a reply's keys only where they show a difference"
   const show = shop.show.bind(shop);
   shop.show = (order) => ({ ...show(order), staff: { ann: 1, "bob@example.com": { on: true } } });
   const { history, stories } = await after((order) => order.lines.splice(0), [201], shop);
-  const { values } = history.lines.at(-1).details.readBack;
+  const values = history.lines.map((line) => "details" in line && line.details.readBack?.values);
   t.match(JSON.stringify(values), /"\$\.lines"/);
   t.notMatch(JSON.stringify(values), /staff|ann|bob@/);
   t.match(stories[0]?.reads[0]?.differences, [/^`\$\.lines` has 0 items/]);
