@@ -14,6 +14,8 @@ copy=/state/first-boot.tar
 if [ -e "$copy" ]; then
   tar --extract --numeric-owner --xattrs --xattrs-include='*' --directory="$1" --file="$copy"
   rm "$copy"
+  # A database would otherwise flush the files one at a time.
+  sync -f "$1"
   echo "The volume starts from a copy of this command's first boot."
 fi
 
