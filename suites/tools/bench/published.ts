@@ -23,7 +23,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
     columns: ["Measurement", "Median (range)"],
   },
   "series-time": { rows: /^(?!group |Verdict)/ },
-  "first-boot": { rows: MEASURED },
   kills: { rows: KILLS },
   "lockstep-kills": { rows: KILLS },
   stalls: { rows: /longest stall|first alert/ },
