@@ -6,7 +6,7 @@ import type { Services } from "../../harness/rig/services.ts";
 import { countedOf, startersOf } from "../../harness/servers/external/entrances/starters.ts";
 import { count } from "../../harness/workload/requests/commands/count.ts";
 import { unique } from "./plan.ts";
-import { wordsOf } from "./words.ts";
+import { singularOf, wordsOf } from "./words.ts";
 
 export interface Place {
   readonly service: string;
@@ -33,6 +33,7 @@ const LOOK_MS = 30_000;
 const SQLITE_NAME = /\.(db|db3|sqlite3?)$/i;
 const PASSING =
   /(^|[/._-])(logs?|te?mp|cache|pycache|sessions?|queues?|wal|shm|journal|lock)($|[/._-])/i;
+const FLEETING = ["session", "cache"];
 /** A path that is syntax in a request file is left out. */
 const PLAIN_PATH = /^[\w./@+-]+$/;
 
@@ -113,22 +114,32 @@ function folderOf({ service, path, file }: Stored): Path {
 }
 
 /**
- * Adds the line by which the proof would accept that rows vanish, if only sessions, a cache or a log
- * lose them. The user decides about any other table.
- * @param hint of the proof's failure
+ * Sessions and caches lose rows without a fault, so their tables are ignored. They stay in a draft
+ * such as `create-session`, which has them as its subject.
  */
-export function allowingExpiry(text: string, read: string, hint: string): string {
-  const [line, tables = ""] = /^# @allow loss (.+)$/m.exec(hint) ?? [];
-  if (!tables.split(" ").every((table) => PASSING.test(table))) return text;
-  return text.replace(`### ${read}\n`, (start) => `${start}${line}\n`);
+async function fleetingIn(place: Place, kind: string, services: Services): Promise<string[]> {
+  const look = await count({ kind: "count", ...place }, services, LOOK_MS);
+  const own = wordsOf(kind).map(singularOf);
+  const isFleeting = (word: string): boolean => FLEETING.includes(word) && !own.includes(word);
+  const tables = "error" in look ? [] : [...look.keys()];
+  return tables.filter((it) => /^\w+$/.test(it) && wordsOf(it).map(singularOf).some(isFleeting));
 }
 
-export function renderCounts(places: readonly Place[]): string {
+/** @param kind the draft's name */
+export async function renderCounts(
+  places: readonly Place[],
+  kind: string,
+  services: Services,
+): Promise<string> {
   const names = new Set<string>();
-  const counts = places.map(({ service, path }) => {
+  let text = "";
+  for (const place of places) {
+    const { service, path } = place;
     const name = wordsOf(path === undefined ? service : posix.parse(path).name).join("_");
     const target = path === undefined ? service : `${service} ${path}`;
-    return `\n### ${unique(`read_${name || "files"}`, names)}\nCOUNT ${target}\n`;
-  });
-  return counts.join("");
+    const fleeting = await fleetingIn(place, kind, services);
+    const ignore = fleeting.length === 0 ? "" : `# @ignore ${fleeting.join(" ")}\n`;
+    text += `\n### ${unique(`read_${name || "files"}`, names)}\n${ignore}COUNT ${target}\n`;
+  }
+  return text;
 }

@@ -2,6 +2,7 @@
  * Tries drafts on one throwaway stack, with the proof that a run starts with. A trial first sends two
  * writes, which show the stores that they change, and then proves the draft with a `COUNT` of each.
  */
+import { basename } from "node:path";
 import { Comparison } from "../../harness/check/requests/comparison.ts";
 import { tablesOf } from "../../harness/check/requests/tables.ts";
 import { stepOf } from "../../harness/check/totals/steps.ts";
@@ -20,7 +21,7 @@ import { nameOf } from "../../harness/workload/requests/syntax/roles.ts";
 import { stamped } from "./folder.ts";
 import type { Host } from "./origins.ts";
 import type { TrialStack } from "./stack.ts";
-import { allowingExpiry, filesIn, placesOf, renderCounts, type Stores } from "./stores.ts";
+import { filesIn, placesOf, renderCounts, type Stores } from "./stores.ts";
 
 /** `login`: a request of setup.http. `setup`: one of the draft's own setup. */
 export type Stage = "syntax" | "login" | "setup" | "write" | "store" | "proof";
@@ -96,24 +97,13 @@ export class Trial {
       const before = await filesIn(stores, services);
       await load.prove(this.#patienceMs);
       const after = await filesIn(stores, services);
-      text += renderCounts(await placesOf(stores, services, before, after));
+      const places = await placesOf(stores, services, before, after);
+      text += await renderCounts(places, basename(path), services);
     });
     if (failure !== undefined) return { text, failure };
     if (text === draft) return { text, failure: { stage: "store", message: "no store was found" } };
-    const outcome = await this.#prove(text, path);
-    return outcome.text === text ? outcome : this.#prove(outcome.text, path);
-  }
-
-  /** A failure may come with a text that is worth another attempt. */
-  async #prove(draft: string, path: string): Promise<Outcome> {
-    let text = draft;
-    const unproven = await this.#withLoad(draft, path, "proof", async (load, file, identity) => {
-      await load.prove(this.#patienceMs).catch((error: unknown) => {
-        if (!(error instanceof HarnessError)) throw error;
-        const read = file.reads.find(({ at }) => error.message.startsWith(`${at}:`));
-        if (read !== undefined) text = allowingExpiry(draft, read.name, error.hint);
-        throw error;
-      });
+    const unproven = await this.#withLoad(text, path, "proof", async (load, file, identity) => {
+      await load.prove(this.#patienceMs);
       const { lessons } = setupSentTo(identity) ?? {};
       if (lessons !== undefined && !showsLastRequest(file, lessons))
         throw new UsageError(`${file.write.at}: this request changes no store`, "Correct it.");

@@ -1,7 +1,7 @@
-/** Which files of a volume a draft counts, and which tables may lose rows. */
+/** Which files of a volume a draft counts. */
 import start from "@sqlite.org/sqlite-wasm";
 import t from "tap";
-import { allowingExpiry, placesOf } from "../../../chaos/drafts/stores.ts";
+import { placesOf, renderCounts } from "../../../chaos/drafts/stores.ts";
 import type { Services } from "../../../harness/rig/services.ts";
 
 const { oo1, capi } = await start();
@@ -12,9 +12,9 @@ function databaseWith(...tables: readonly string[]): Buffer {
   return Buffer.from(capi.sqlite3_js_db_export(database));
 }
 
-await t.test("a SQLite file is counted unless it holds only a log", async (t) => {
+await t.test("sessions, and a SQLite file that holds only a log, are not counted", async (t) => {
   const files = new Map([
-    ["main.db", databaseWith("notes", "logs")],
+    ["main.db", databaseWith("notes", "logs", "web_sessions")],
     ["other.db", databaseWith("_logs", "cache")],
     ["text.db", Buffer.from("no database")],
   ]);
@@ -29,14 +29,7 @@ await t.test("a SQLite file is counted unless it holds only a log", async (t) =>
   const stored = [...files.keys()].map((file) => ({ ...volume, file }));
   const places = await placesOf({ servers: [], volumes: [volume] }, services, stored, stored);
   t.same(places, [{ service: "app", path: "/data/main.db" }]);
-});
-
-await t.test("only sessions, a cache or a log may lose rows without the user's consent", (t) => {
-  const text = "### read_db\nCOUNT db\n";
-  const allowing = (tables: string): string =>
-    allowingExpiry(text, "read_db", `Add this line:\n# @allow loss ${tables}\n See the manual.`);
-  t.equal(allowing("user_sessions"), "### read_db\n# @allow loss user_sessions\nCOUNT db\n");
-  t.equal(allowing("cache orders"), text);
-  t.equal(allowingExpiry(text, "read_db", "Correct the path."), text);
-  t.end();
+  const counts = await renderCounts(places, "create-note", services);
+  t.equal(counts, "\n### read_main\n# @ignore web_sessions\nCOUNT app /data/main.db\n");
+  t.notMatch(await renderCounts(places, "create-session", services), "@ignore");
 });
