@@ -21,7 +21,7 @@ export type FieldReader = (message: Message) => string | undefined;
 /** The XPath by which a form's CSRF token is found: `//input[@name='csrf']/@value`. */
 const ATTRIBUTE_PATH = /^\/\/(\w+)\[@([\w-]+)\s*=\s*["']([^"']*)["']\]\/@([\w-]+)$/;
 /** The end of a URL with one star, after the name of the header that holds it. */
-const KEY_PATH = /^(?:([\w-]+)\.)?(\/(?!\/)[^*]*\*[^*]*)$/;
+export const KEY_PATH = /^(?:([\w-]+)\.)?(\/(?!\/)[^*]*\*[^*]*)$/;
 
 const load = createRequire(import.meta.url);
 

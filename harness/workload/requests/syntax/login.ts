@@ -4,12 +4,15 @@
  * setup could create a second bucket or project, which would hide the writes in the first.
  */
 import type { HttpReply } from "../../clients/http.ts";
+import { KEY_PATH } from "./fields.ts";
 import { isLoginPage } from "./redirects.ts";
 import type { Request } from "./request.ts";
 import { nameOf } from "./roles.ts";
 import { type Part, render } from "./variables.ts";
 
-const CREDENTIAL = /token|nonce|[cx]srf|session|jwt|auth(?!or(?!iz))|api.?key|secret|ticket/i;
+const CREDENTIAL = /token|nonce|[cx]srf|session|jwt|auth(?!or(?!iz))|api.?key|secret/i;
+/** A ticket is also a thing that applications store, so only a value of that name counts. */
+const TICKET = /ticket\W*$/i;
 const PASSWORD = /passw|pwd/i;
 /**
  * These concern a login by definition; 419 and 440 are Laravel's and IIS's. The proof cannot let a
@@ -49,11 +52,12 @@ export function credentialsOf(
   for (const { parts, headers } of sent) {
     const inHeaders = headers.flatMap(([, value]) => value);
     for (const part of parts) {
-      if (part.from !== "setup") continue;
+      if (part.from !== "setup" || KEY_PATH.test(part.path)) continue;
       const isUsedLikeOne = inHeaders.includes(part) || logins.includes(part.source);
       const isId = /id\W*$/i.test(part.path);
-      if ((isUsedLikeOne && !isId) || CREDENTIAL.test(`${part.text} ${part.path}`))
-        credentials.add(part);
+      const names = [part.text, part.path];
+      const isNamed = names.some((name) => CREDENTIAL.test(name) || TICKET.test(name));
+      if ((isUsedLikeOne && !isId) || isNamed) credentials.add(part);
     }
   }
   return credentials;

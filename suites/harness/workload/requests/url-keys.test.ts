@@ -1,6 +1,8 @@
 /** A reference to the key in a redirect, or in a link of a page. */
 import t from "tap";
 import { referenceReader } from "../../../../harness/workload/requests/syntax/fields.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
+import { credentialsOf } from "../../../../harness/workload/requests/syntax/login.ts";
 
 const USE = { at: "", text: "" };
 const ID = 1234567890;
@@ -22,5 +24,22 @@ await t.test("a page gives the key beside the write's id, or none", (t) => {
   t.equal(keyOf(notice, row("a", 1), row(ID, 2), row("b", 3)), "2");
   t.equal(keyOf(row("a", 1)), undefined);
   t.equal(keyOf(notice, row("a", 1), row("b", 3)), undefined);
+  t.end();
+});
+
+await t.test("a new login does not repeat the setup that has given a key", (t) => {
+  const path = `${t.testdir({ ".git": {} })}/a.http`;
+  const isCredential = (place: string): boolean => {
+    const text = `### setup_ticket
+POST http://app/tickets
+
+### write
+POST http://app/{{setup_ticket.response.${place}}}/notes/{{id}}
+`;
+    const { setup, writes } = parseRequestFile(text, path, {});
+    return credentialsOf(setup, writes).size > 0;
+  };
+  const places = ["headers.Location./sessions/*", "body.$.id", "body.$.data.ticket"];
+  t.same(places.map(isCredential), [false, false, true]);
   t.end();
 });
