@@ -77,7 +77,7 @@ export class EarlyProofs {
       .flat()
       .flatMap(({ body, headers }) => [body, headers.location ?? ""]);
     const reads = setup.lessons.habits.map(({ description }) => description);
-    return outlineOf(reads, setup.lessons.totals, [...this.#generated, ...received]);
+    return outlineOf(reads, setup.lessons.totals, { generated: this.#generated, received });
   }
 }
 

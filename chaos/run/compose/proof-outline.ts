@@ -12,26 +12,39 @@ import type { RecordedTotals } from "../../../harness/record/totals.ts";
 export interface ProofOutline {
   /** The values of each requirement, by its name. A name has none of the application's values. */
   readonly requirements: Readonly<Record<string, readonly string[]>>;
-  /** The words that the setup has generated or received, such as the key of a new project. */
+  /** The words that the setup has generated, and the keys that it has received. */
   readonly ofSetup: readonly string[];
 }
 
 type Requirement = readonly [string, readonly string[]];
 
+const RANDOM_KEY_LENGTH_MIN = 8;
+const KEY_NAME = /(^|[_-])(id|pk)$|I[Dd]$/;
+
 export function outlineOf(
   reads: readonly ReadDescription[],
   totals: RecordedTotals | undefined,
-  setup: readonly string[],
+  setup: { readonly generated: readonly string[]; readonly received: readonly string[] },
 ): ProofOutline {
   const ofTotals = totals === undefined ? [] : requiredOfTotals(totals, reads);
   return {
     requirements: Object.fromEntries([...reads.flatMap(requiredOfRead), ...ofTotals]),
-    ofSetup: [...new Set(setup.flatMap(wordsOf))],
+    ofSetup: [...new Set([...setup.generated.flatMap(wordsOf), ...setup.received.flatMap(keysIn)])],
   };
 }
 
 function wordsOf(text: string): readonly string[] {
   return text.split(/([^\w-]+)/);
+}
+
+/** A reply also has settings, such as a currency or a tax rate, which a restart must not change. */
+function keysIn(reply: string): readonly string[] {
+  const words = wordsOf(reply);
+  const isKey = (word: string, index: number): boolean =>
+    word.length >= RANDOM_KEY_LENGTH_MIN ||
+    KEY_NAME.test(words[index - 2] ?? "") ||
+    words[index - 1]?.endsWith("/") === true;
+  return words.filter((word, index) => /\d/.test(word) && isKey(word, index));
 }
 
 /** Stage 0 is left out, since it describes a write that was never made. */

@@ -13,9 +13,10 @@ function outline(rows: readonly Row[], setup = "") {
   }));
   const proof = { stages: [[], answers], before: {} };
   const rest = { expects: [], controls: NO_CONTROLS, answers: {}, notes: {} };
-  return outlineOf([{ name: "read", at: "a.http:1", by: "id", proof, ...rest }], undefined, [
-    setup,
-  ]);
+  return outlineOf([{ name: "read", at: "a.http:1", by: "id", proof, ...rest }], undefined, {
+    generated: [],
+    received: [setup],
+  });
 }
 
 const twice = (row: Row, setup?: string) => outline([row, row], setup);
@@ -34,9 +35,22 @@ await t.test("a missing, empty or other value is a difference", (t) => {
 await t.test("values that vary, and the keys of each setup, are none", (t) => {
   const keys = (...all: readonly string[]) => outline(all.map((key) => ({ key })));
   t.equal(differenceOf(keys("1", "2"), keys("7", "8", "9")), undefined);
-  const third = twice({ project: "3" }, '{"user": 1, "project": 3}');
-  t.equal(differenceOf(third, twice({ project: "1" }, '{"user": 1, "project": 1}')), undefined);
-  t.ok(differenceOf(third, twice({ project: "1" }, '{"user": 1, "project": 3}')), "same setups");
-  t.ok(differenceOf(third, twice({ project: "2" }, '{"user": 1, "project": 1}')), "no key");
+  const third = twice({ project: "3" }, '{"id": 1, "project_id": 3}');
+  t.equal(differenceOf(third, twice({ project: "1" }, '{"id": 1, "project_id": 1}')), undefined);
+  t.ok(differenceOf(third, twice({ project: "1" }, '{"id": 1, "project_id": 3}')), "same setups");
+  t.ok(differenceOf(third, twice({ project: "2" }, '{"id": 1, "project_id": 1}')), "no key");
+  t.end();
+});
+
+await t.test("a setting in the setup's reply is no key", (t) => {
+  const stored = (value: string, reply: string) => twice({ value }, reply.replace("*", value));
+  const differs = (reply: string, first: string, second: string): boolean =>
+    differenceOf(stored(first, reply), stored(second, reply)) !== undefined;
+  t.ok(differs('{"currency": "*"}', "EUR", "unknown"));
+  t.ok(differs('{"paid": *}', "19", "0"));
+  t.ok(differs('{"zone": "Europe/*"}', "Amsterdam", "Stockholm"));
+  t.notOk(differs('{"ownerId": *}', "19", "2"));
+  t.notOk(differs("/projects/*/edit", "19", "2"));
+  t.notOk(differs('{"owner": "*"}', "k3jd8s0wmq", "p0w9zzhq1a"));
   t.end();
 });
