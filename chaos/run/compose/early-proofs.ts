@@ -41,7 +41,8 @@ export class EarlyProofs {
     const { client } = configuredGuestOf(this.#plan.topology);
     const [site] = switchesOf(spec, rig.topology);
     const address = rig.clients?.().find((it) => it.site === site);
-    invariant(address && client && rig.real, "a compose guest has clients");
+    invariant(address !== undefined && client !== undefined, "a compose guest has clients");
+    invariant(rig.real !== undefined, "a compose guest runs on a real test bed");
     const identity = name === this.#plan.workload.name ? rig.real : {};
     const replies = file.setup.map((request) => [...(this.#replies.get(keyOf(request)) ?? [])]);
     const load = new RequestLoad(file, {
@@ -68,7 +69,7 @@ export class EarlyProofs {
     }
     const setup = setupSentTo(identity);
     this.#signal.throwIfAborted();
-    invariant(setup?.lessons, "a proof that ends has its lessons");
+    invariant(setup?.lessons !== undefined, "a proof that ends has its lessons");
     this.#hasServed = true;
     for (const [index, request] of file.setup.entries())
       this.#replies.set(keyOf(request), setup.replies[index] ?? []);

@@ -23,7 +23,7 @@ export interface Booted extends BootState {
 
 /** What the caller does around the boot of a compose guest. An error breaks the run. */
 export interface BootSteps extends Pick<ProjectContext, "onCreated"> {
-  beforeLoad?(booted: Booted): Promise<void>;
+  readonly beforeLoad?: (booted: Booted) => Promise<void>;
 }
 
 /** The request files that have failed after a native setup. Later runs send them only to the VM. */
@@ -102,8 +102,12 @@ function bootedOf(session: Session, state: BootState, plan: Plan): Booted {
     deployed: session.deployed,
     async prove(load) {
       await loadRequests(session, load.name);
-      // The run's clients read the file that was loaded last.
-      return session.worker.prove(load).finally(() => loadRequests(session, plan.workload.name));
+      try {
+        return await session.worker.prove(load);
+      } finally {
+        // The run's clients read the file that was loaded last.
+        await loadRequests(session, plan.workload.name);
+      }
     },
   };
 }
