@@ -1,18 +1,21 @@
 /**
  * Lets the runs of a batch share the slow first boot of a compose guest. Its first run becomes a
- * trial, which does not count: it is copied, carries the proof of each request file, and then takes
- * its faults. The runs that count start from the copy.
+ * trial: it is copied, carries the proof of each request file, and then takes its faults. The runs
+ * that count start from the copy.
  *
  * Those runs have a restarted application, whose proof would take for normal what only a first boot
  * does better. So a run boots by itself unless its file's proof learns the same on the copy, and all
  * do if the copy hides a failure of the trial.
  */
-import { rmSync } from "node:fs";
+import { concernOf } from "../../../harness/check/concerns.ts";
 import { guestOf, isCheckpointed } from "../../../harness/guests/registry.ts";
+import { removeRunFolder } from "../../../harness/record/run-folder.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
+import { faultOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { isFaultStep } from "../../plan/steps.ts";
 import { BootCopy } from "../../run/compose/boot-copy.ts";
 import { differenceOf, type ProofOutline } from "../../run/compose/proof-outline.ts";
 import type { Booted, BootSteps } from "../../run/compose/remote-run.ts";
@@ -33,6 +36,15 @@ function bootOf({ topology: { guest, options, level }, workload }: Plan): string
   return JSON.stringify([guest, options, level, traitsOf(workload.name).replacesProbe]);
 }
 
+function crashesActiveHost({ steps, topology }: Plan): boolean {
+  return steps.filter(isFaultStep).some((step) => {
+    const effect = faultOf(step.fault)?.cause?.(step);
+    const on = ("on" in step ? step.on : undefined) ?? "all";
+    const targets: readonly unknown[] = ["active", "all", topology.preferred];
+    return (effect === "crash" || effect === "power") && targets.includes(on);
+  });
+}
+
 export class FirstBoots {
   readonly #shared = new Map<string, SharedBoot>();
 
@@ -47,6 +59,14 @@ export class FirstBoots {
     );
     for (const [boot, own] of groupBy(copyable, bootOf))
       if (own.length > atOnce) this.#shared.set(boot, new SharedBoot(own));
+  }
+
+  /** Only a trial that crashes the active host shows what a first boot leaves unflushed. */
+  inOrder<Run>(runs: readonly Run[], planOf: (run: Run) => Plan): readonly Run[] {
+    if (this.#shared.size === 0) return runs;
+    const leads = (plan: Plan): boolean =>
+      this.#shared.has(bootOf(plan)) && crashesActiveHost(plan);
+    return [...new Set([...runs.filter((run) => leads(planOf(run))), ...runs])];
   }
 
   run(attempt: Attempt): Promise<RunOutcome> {
@@ -118,7 +138,9 @@ class SharedBoot {
     attempt.say(`the trial on the first boot did not pass (${trial.folder}): ${reasonOf(trial)}`);
     attempt.say("each run boots by itself");
     await this.remove();
-    return again?.isInterrupted === true ? trial : undefined;
+    // A repeat may miss the failure, but late work from another file's proof may also explain it.
+    const counts = this.#loads.size <= 1 && hasWrongData(trial);
+    return counts || again?.isInterrupted === true ? trial : undefined;
   }
 
   async #prepare(booted: Booted, { plan, say }: Attempt): Promise<void> {
@@ -173,10 +195,15 @@ function failuresOf({ verdict: { verdict, checks } }: RunOutcome): readonly stri
   return [verdict, ...checks.filter((check) => check.verdict === "fail").map(({ name }) => name)];
 }
 
+/** The pause for the copy can explain any other failure. */
+function hasWrongData({ verdict }: RunOutcome): boolean {
+  return verdict.checks.some((check) => check.verdict === "fail" && concernOf(check) === "data");
+}
+
 function reasonOf(outcome: RunOutcome): string {
   return outcome.verdict.broken?.message.split("\n")[0] ?? failuresOf(outcome).join(", ");
 }
 
 function discard({ folder }: RunOutcome): void {
-  rmSync(folder, { recursive: true, force: true });
+  removeRunFolder(folder);
 }

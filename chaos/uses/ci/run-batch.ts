@@ -67,10 +67,10 @@ export async function runBatch(
   const contained = real.filter(({ scenario }) => usesContainers(scenario.bed));
   const others = real.filter((task) => !pinnable.includes(task) && !contained.includes(task));
   await runOn(pinnable, pinned);
-  const plans = contained.map(({ scenario, seed }) => scenario.planFor(seed));
-  const firstBoots = new FirstBoots(plans, containerJobs);
+  const planOf = ({ scenario, seed }: Task) => scenario.planFor(seed);
+  const firstBoots = new FirstBoots(contained.map(planOf), containerJobs);
   try {
-    await runOn(contained, [], { containerJobs, firstBoots });
+    await runOn(firstBoots.inOrder(contained, planOf), [], { containerJobs, firstBoots });
   } finally {
     await firstBoots.remove();
   }

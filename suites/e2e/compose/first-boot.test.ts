@@ -55,10 +55,8 @@ await t.test("a file that stores something else after a restart fails", options,
 await t.test("writes that only a first boot leaves unflushed are lost", options, async (t) => {
   const cwd = project(t);
   edit(cwd, "compose.yml", "SYNCHRONOUS: FULL", 'SYNCHRONOUS: "OFF"');
-  const flags = "--guest ./compose.yml --workload ./requests/note.http --runs 2 --jobs 1";
-  t.same(
-    await run(t, cwd, flags),
-    Array(3).fill("fail on a first boot"),
-    "the trial and both runs",
-  );
+  // The drain is first by name, and loses nothing.
+  const flags = "level2/drain --guest ./compose.yml --workload ./requests/note.http --jobs 1";
+  const expected = ["fail on a first boot", "pass on a first boot"];
+  t.same(await run(t, cwd, flags), expected, "the trial counts as the crash's run");
 });
