@@ -1,10 +1,12 @@
 /** Finds what a draft should `COUNT`: database servers, SQLite files, and folders that a write adds to. */
 import { posix } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { kindOf } from "../../harness/docker/file/kinds.ts";
 import type { StackNode } from "../../harness/docker/file/stack.ts";
 import type { Services } from "../../harness/rig/services.ts";
 import { countedOf, startersOf } from "../../harness/servers/external/entrances/starters.ts";
 import { count } from "../../harness/workload/requests/commands/count.ts";
+import type { Look } from "../../harness/workload/requests/commands/look.ts";
 import { unique } from "./plan.ts";
 import { singularOf, wordsOf } from "./words.ts";
 
@@ -113,23 +115,32 @@ function folderOf({ service, path, file }: Stored): Path {
   return { service, path: posix.join(path, ...names.slice(0, end < 0 ? undefined : end)) };
 }
 
-/**
- * Sessions and caches lose rows without a fault, so their tables are ignored. They stay in a draft
- * such as `create-session`, which has them as its subject.
- */
-async function fleetingIn(place: Place, kind: string, services: Services): Promise<string[]> {
+/** Sessions and caches lose rows without a fault. */
+async function fleetingIn(place: Place, services: Services): Promise<Look> {
   const look = await count({ kind: "count", ...place }, services, LOOK_MS);
-  const own = wordsOf(kind).map(singularOf);
-  const isFleeting = (word: string): boolean => FLEETING.includes(word) && !own.includes(word);
-  const tables = "error" in look ? [] : [...look.keys()];
-  return tables.filter((it) => /^\w+$/.test(it) && wordsOf(it).map(singularOf).some(isFleeting));
+  const isFleeting = (table: string): boolean =>
+    /^\w+$/.test(table) && wordsOf(table).some((word) => FLEETING.includes(singularOf(word)));
+  return new Map("error" in look ? [] : [...look].filter(([table]) => isFleeting(table)));
 }
 
-/** @param kind the draft's name */
+/** A name is only a guess, so a table that the write changes is never ignored. */
+async function ignoredIn(
+  place: Place,
+  services: Services,
+  write: () => Promise<unknown>,
+): Promise<readonly string[]> {
+  const before = await fleetingIn(place, services);
+  if (before.size === 0) return [];
+  await write();
+  const after = await fleetingIn(place, services);
+  return [...before.keys()].filter((it) => isDeepStrictEqual(before.get(it), after.get(it)));
+}
+
+/** @param write sends the draft's write */
 export async function renderCounts(
   places: readonly Place[],
-  kind: string,
   services: Services,
+  write: () => Promise<unknown>,
 ): Promise<string> {
   const names = new Set<string>();
   let text = "";
@@ -137,8 +148,8 @@ export async function renderCounts(
     const { service, path } = place;
     const name = wordsOf(path === undefined ? service : posix.parse(path).name).join("_");
     const target = path === undefined ? service : `${service} ${path}`;
-    const fleeting = await fleetingIn(place, kind, services);
-    const ignore = fleeting.length === 0 ? "" : `# @ignore ${fleeting.join(" ")}\n`;
+    const ignored = await ignoredIn(place, services, write);
+    const ignore = ignored.length === 0 ? "" : `# @ignore ${ignored.join(" ")}\n`;
     text += `\n### ${unique(`read_${name || "files"}`, names)}\n${ignore}COUNT ${target}\n`;
   }
   return text;

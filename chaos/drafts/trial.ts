@@ -2,7 +2,6 @@
  * Tries drafts on one throwaway stack, with the proof that a run starts with. A trial first sends two
  * writes, which show the stores that they change, and then proves the draft with a `COUNT` of each.
  */
-import { basename } from "node:path";
 import { Comparison } from "../../harness/check/requests/comparison.ts";
 import { tablesOf } from "../../harness/check/requests/tables.ts";
 import { stepOf } from "../../harness/check/totals/steps.ts";
@@ -98,7 +97,7 @@ export class Trial {
       await load.prove(this.#patienceMs);
       const after = await filesIn(stores, services);
       const places = await placesOf(stores, services, before, after);
-      text += await renderCounts(places, basename(path), services);
+      text += await renderCounts(places, services, () => load.prove(this.#patienceMs));
     });
     if (failure !== undefined) return { text, failure };
     if (text === draft) return { text, failure: { stage: "store", message: "no store was found" } };

@@ -6,16 +6,17 @@ import type { Services } from "../../../harness/rig/services.ts";
 
 const { oo1, capi } = await start();
 
-function databaseWith(...tables: readonly string[]): Buffer {
+function databaseWith(tables: readonly string[], change = "SELECT 1"): Buffer {
   const database = new oo1.DB();
   for (const table of tables) database.exec(`CREATE TABLE ${table} (text)`);
+  database.exec(change);
   return Buffer.from(capi.sqlite3_js_db_export(database));
 }
 
 await t.test("sessions, and a SQLite file that holds only a log, are not counted", async (t) => {
   const files = new Map([
-    ["main.db", databaseWith("notes", "logs", "web_sessions")],
-    ["other.db", databaseWith("_logs", "cache")],
+    ["main.db", databaseWith(["notes", "logs", "web_sessions"])],
+    ["other.db", databaseWith(["_logs", "cache"])],
     ["text.db", Buffer.from("no database")],
   ]);
   const services: Services = {
@@ -29,7 +30,11 @@ await t.test("sessions, and a SQLite file that holds only a log, are not counted
   const stored = [...files.keys()].map((file) => ({ ...volume, file }));
   const places = await placesOf({ servers: [], volumes: [volume] }, services, stored, stored);
   t.same(places, [{ service: "app", path: "/data/main.db" }]);
-  const counts = await renderCounts(places, "create-note", services);
+  const counts = await renderCounts(places, services, async () => undefined);
   t.equal(counts, "\n### read_main\n# @ignore web_sessions\nCOUNT app /data/main.db\n");
-  t.notMatch(await renderCounts(places, "create-session", services), "@ignore");
+  const changed = await renderCounts(places, services, async () => {
+    const insert = "INSERT INTO web_sessions VALUES ('talk')";
+    files.set("main.db", databaseWith(["notes", "logs", "web_sessions"], insert));
+  });
+  t.notMatch(changed, "@ignore", "a table that the write changes is checked, whatever its name");
 });
