@@ -138,9 +138,8 @@ class SharedBoot {
     attempt.say(`the trial on the first boot did not pass (${trial.folder}): ${reasonOf(trial)}`);
     attempt.say("each run boots by itself");
     await this.remove();
-    // A repeat may miss the failure, but late work from another file's proof may also explain it.
-    const counts = this.#loads.size <= 1 && hasWrongData(trial);
-    return counts || again?.isInterrupted === true ? trial : undefined;
+    // A repeat may miss the damage.
+    return hasWrongData(trial) || again?.isInterrupted === true ? trial : undefined;
   }
 
   async #prepare(booted: Booted, { plan, say }: Attempt): Promise<void> {
