@@ -199,8 +199,10 @@ function hasWrongData({ verdict }: RunOutcome): boolean {
   return verdict.checks.some((check) => check.verdict === "fail" && concernOf(check) === "data");
 }
 
-function reasonOf(outcome: RunOutcome): string {
-  return outcome.verdict.broken?.message.split("\n")[0] ?? failuresOf(outcome).join(", ");
+function reasonOf({ verdict: { verdict, broken, checks } }: RunOutcome): string {
+  const check = checks.find((it) => it.verdict === verdict);
+  const reason = broken?.message ?? (check === undefined ? verdict : `${check.name}: ${check.why}`);
+  return reason.split("\n")[0] ?? verdict;
 }
 
 function discard({ folder }: RunOutcome): void {

@@ -22,6 +22,7 @@ function project(t: Test): string {
 async function run(t: Test, cwd: string, flags: string): Promise<readonly string[]> {
   const line = `run level2/kill-active ${flags} --workload-option drainMs=1s`;
   const { out, err } = await inProject(cwd, line);
+  t.comment(err.match(/.*(did not pass|booting again).*/g)?.join("\n") ?? "");
   t.match(err, /the first boot took \d+ s; copying it/, "progress", { out });
   const own = `-${process.pid}-`;
   const folders = readdirSync(dirname(folderOf("project", process.env)));
