@@ -1,7 +1,7 @@
 /**
  * Applies a scenario's `load` settings to a plan (a scenario with its seed applied), and refuses a
- * workload that the system, the VM's guest program or the test bed cannot run. The probe is the
- * client that writes at a fixed rate to measure downtime. An HTTP workload replaces it.
+ * workload that the system, the VM's guest program or the test bed cannot run. An HTTP workload
+ * replaces the probe.
  */
 
 import { getHeapStatistics } from "node:v8";

@@ -2,8 +2,7 @@
  * A plan is a scenario with every random choice made. It is stored before the run starts. Each
  * choice has its own random stream, so that adding one does not change the others. Targets such as
  * `active` are resolved during the run. `planRun` makes a plan for a test bed: the simulator, local
- * processes or containers. The probe is the client that writes at a fixed rate to measure downtime,
- * and `calm` is the baseline phase before the first fault.
+ * processes or containers. `calm` is the baseline phase before the first fault.
  */
 
 import * as v from "valibot";

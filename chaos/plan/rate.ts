@@ -1,7 +1,7 @@
 /**
- * The request rate of an HTTP workload. Its requests replace the probe, the fixed-rate client that
- * measures downtime. The rate is open if the user gives none. The run then chooses it
- * (harness/workload/probe/capacity.ts), and runs that are compared with that run reuse it.
+ * The request rate of an HTTP workload. Its requests replace the probe. The rate is open if the
+ * user gives none. The run then chooses it (harness/workload/probe/capacity.ts), and runs that are
+ * compared with that run reuse it.
  */
 import type { Workload } from "../../harness/rig/rig.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";

@@ -3,8 +3,7 @@
  * clients, their think time and the length of each phase. These depend on the test bed, which is
  * the simulator, local processes or containers.
  *
- * The probe is a client that writes at a fixed rate to measure downtime. `calm` is the baseline
- * phase before the first fault, and `swarm` marks a random plan.
+ * `calm` is the baseline phase before the first fault, and `swarm` marks a random plan.
  */
 
 import { guestAtLevel, type LevelChoice } from "../../harness/guests/registry.ts";

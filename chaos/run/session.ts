@@ -3,8 +3,7 @@
  * faults → recovery → disk audit → heal → read-back → disk audit → teardown. They differ only in
  * who chooses the faults. `conclude` then checks the record.
  *
- * A session drives a rig, the harness's handle on a started cluster. The probe is a client that
- * writes at a fixed rate to measure downtime.
+ * A session drives a rig, the harness's handle on a started cluster.
  */
 
 import { rmSync } from "node:fs";

@@ -94,7 +94,7 @@ interface GuestBase extends Support {
   readonly bootMs?: number;
   /** How long clients may need to reconnect after a boot. A converged state must last so long. */
   readonly warmUpMs?: number;
-  /** Overrides the time between two writes of the probe, the client that measures downtime. */
+  /** Overrides the time between two writes of the probe. */
   readonly probePeriodMs?: number;
   /** The shortest pause between the operations of a reference client. */
   readonly thinkMs?: number;

@@ -1,7 +1,7 @@
 /**
  * The types of a run's history and verdict (docs/reference/record.md). Timestamps are microseconds
- * since the run's start, on the machine's monotonic clock or the simulator's virtual one. The probe
- * is a client that writes at a fixed rate to measure downtime. `calm` is the pre-fault baseline.
+ * since the run's start, on the machine's monotonic clock or the simulator's virtual one. `calm` is
+ * the pre-fault baseline.
  */
 
 import type { Coverage } from "./coverage.ts";

@@ -1,8 +1,8 @@
 /**
  * The clients of a run. Their operations are the history that the checkers read.
  *
- * The probe is a client that writes on a fixed schedule to measure downtime. A slot is one of its
- * scheduled writes. `calm` is the baseline phase: load before the first fault.
+ * A slot is one scheduled write of the probe. `calm` is the baseline phase: load before the first
+ * fault.
  */
 
 import type { Socket } from "node:net";

@@ -9,7 +9,7 @@
  * `replied <time>` gives the last reply that a switch has seen. EOF means that the harness is
  * gone.
  *
- * stdout has one JSON document per line. The probe is the client that measures downtime.
+ * stdout has one JSON document per line.
  * - `{"ready":true}` once the application in the VM has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"probeStatus":status}` before `ready`, and when it changes

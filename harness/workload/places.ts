@@ -69,9 +69,7 @@ export function placesOf<Target>(
   }));
 }
 
-/**
- * The longest period of the probe, the client that measures downtime, that resolves a short outage.
- */
+/** The longest period of the probe that resolves a short outage. */
 const SHARED_PERIOD_MAX_MS = 20;
 
 /** The VMs share the probe's rate, so that adding VMs does not multiply the load. */

@@ -1,7 +1,7 @@
 /**
  * The workloads: built-in ones by name, users' modules and `.http` request files by path, and HTTP
  * requests by URL. A command calls `loadWorkload` once with what the user typed, and all other code
- * then calls `workloadOf`. The probe is the client that writes at a fixed rate to measure downtime.
+ * then calls `workloadOf`.
  */
 
 import { resolve } from "node:path";

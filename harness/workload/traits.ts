@@ -2,8 +2,6 @@
  * The properties of each kind of workload: generated operations, a URL, or a user's `.http` request
  * file. Shared code calls `traitsOf` instead of testing for a kind. The workload's name is enough
  * for that, so a stored run can be checked without the workload's file.
- *
- * The probe is the client that writes at a fixed rate to measure downtime.
  */
 import { allowedLossMsOf } from "../check/requests/allowances.ts";
 import type { Address } from "../rig/connection.ts";

@@ -2,7 +2,6 @@
  * Runs the client load of a test, on every test bed and system. `RunningLoad.start` waits for
  * service and starts the clients. `finish` stops them and reads back every key that may exist.
  *
- * - The probe is a client that writes at a fixed rate to measure downtime.
  * - A place is one VM as reached from one site. Each place has its own probe.
  * - A space is a group of places whose clients share keys.
  * - A seat is where one client connects, together with the recorder of its operations.

@@ -1,7 +1,7 @@
 /**
- * Computes the web console's latency chart and its "last downtime" figure. The input is the probe,
- * a client that writes at a fixed rate: call `acknowledge` or `fail` for each write, and `advance`
- * for each point of the chart. Downtime is a gap between two acknowledgements.
+ * Computes the web console's latency chart and its "last downtime" figure. The input is the probe:
+ * call `acknowledge` or `fail` for each write, and `advance` for each point of the chart. Downtime
+ * is a gap between two acknowledgements.
  */
 import { median, percentile } from "../../harness/check/shared/stats.ts";
 import type { Fact } from "../model/fact.ts";

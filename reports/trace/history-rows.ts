@@ -1,7 +1,7 @@
 /**
  * Turns the clients' history into rows of `faultline trace`: failed and indeterminate operations,
- * phases, and downtime. Downtime is a gap in the acknowledgements of the probe, a client that
- * writes at a fixed rate. The baseline phase, `calm`, is the load before the first fault.
+ * phases, and downtime. Downtime is a gap in the acknowledgements of the probe. The baseline phase,
+ * `calm`, is the load before the first fault.
  */
 
 import { phaseStart } from "../../harness/check/shared/operations.ts";

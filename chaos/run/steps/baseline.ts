@@ -2,8 +2,7 @@
  * Warms the system up and measures its baseline. Without a healthy baseline, an outage after a
  * fault would say nothing about that fault, so the baseline is repeated until it is healthy.
  *
- * The probe is a client that writes at a fixed rate. `calm` is the baseline phase's name in plans
- * and histories.
+ * `calm` is the baseline phase's name in plans and histories.
  */
 
 import { hasQueueChanged } from "../../../harness/check/clients/queueing.ts";

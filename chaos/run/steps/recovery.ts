@@ -1,7 +1,7 @@
 /**
  * Waits for recovery at the end of the fault phase, while the load continues. A system has
  * recovered when it is in the state that the plan requires and serves the probe steadily again
- * (harness/workload/probe/steadiness.ts). The probe is a client that writes at a fixed rate.
+ * (harness/workload/probe/steadiness.ts).
  *
  * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
  */

@@ -2,8 +2,8 @@
  * The waits around each fault of a series of failovers (chaos/plan/failovers.ts). They wait for
  * states and replies, because each fixed time would be paid once for every failover.
  *
- * The probe is a client that writes at a fixed rate. The crowd is a few more clients, which write
- * only just before a fault (harness/workload/probe/crowd.ts).
+ * The crowd is a few more clients, which write only just before a fault
+ * (harness/workload/probe/crowd.ts).
  */
 import type { Micros } from "../../../harness/record/types.ts";
 import type { CrowdState } from "../../../harness/rig/client.ts";

@@ -1,7 +1,4 @@
-/**
- * The workload's part of a verdict. The probe is the client that writes its own keys at a fixed
- * rate, beside the workload, to measure downtime.
- */
+/** The workload's part of a verdict. */
 
 import { type CheckerInput, runChecker } from "../../../harness/check/checker.ts";
 import { ofUser } from "../../../harness/check/concerns.ts";

@@ -1,8 +1,7 @@
 /**
  * Write latency around a fault. A slow service has no gaps, so downtime alone would miss it.
  *
- * The samples come from the probe, a client that writes at a fixed rate. The baseline is the load
- * before the first fault.
+ * The samples come from the probe. The baseline is the load before the first fault.
  */
 import type { FaultLatency, Latency, Micros } from "../../record/types.ts";
 import type { Operation } from "../shared/operations.ts";

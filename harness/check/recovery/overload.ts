@@ -1,8 +1,8 @@
 /**
  * Evidence in a history that the machine or the system was too busy to measure times well.
  *
- * The signs are late client timers, and queueing of the probe (the client that writes at a fixed
- * rate) before the first fault. That baseline phase is recorded as `calm`.
+ * The signs are late client timers, and queueing of the probe before the first fault. That baseline
+ * phase is recorded as `calm`.
  */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
 import { isQueueGrowing } from "../clients/queueing.ts";

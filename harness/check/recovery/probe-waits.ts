@@ -1,7 +1,6 @@
 /**
- * Measures how long individual writes of the probe waited. The probe is the client that writes at a
- * fixed rate to measure downtime. Gaps between acknowledgements alone would miss one stalled
- * connection while the others are served.
+ * Measures how long individual writes of the probe waited. Gaps between acknowledgements alone
+ * would miss one stalled connection while the others are served.
  */
 
 import type { HistoryLine, Micros } from "../../record/types.ts";

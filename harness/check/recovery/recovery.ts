@@ -3,9 +3,8 @@
  * client's longest wait. A write that was acknowledged and later lost still counts as served, since
  * the loss says nothing about when the service was down. The durability check reports it.
  *
- * The probe is a client at each site that writes on a fixed timetable; a slot is one scheduled
- * write. The baseline (`calm`) is the load before the first fault. The resolution is the
- * measurement uncertainty of a downtime.
+ * Each site has a probe, and a slot is one of its scheduled writes. The baseline (`calm`) is the
+ * load before the first fault. The resolution is the measurement uncertainty of a downtime.
  */
 
 import { eventsNamed } from "../../record/events.ts";

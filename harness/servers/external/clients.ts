@@ -2,8 +2,8 @@
  * Runs the workload's clients against third-party servers, in the harness process. The clients
  * follow the primary that `RoleWatch` reports, and their operations go to the run's history.
  *
- * The probe is the client that writes at a fixed rate to measure downtime. A deposed primary has
- * been replaced but still claims the role. A peer is a node of a system without a single primary.
+ * A deposed primary has been replaced but still claims the role. A peer is a node of a system
+ * without a single primary.
  */
 
 import { HISTORY_SCHEMA } from "../../record/schemas.ts";

@@ -3,8 +3,8 @@ import { HarnessError } from "../../support/errors.ts";
 import type { Address, Client } from "../../workload/contract.ts";
 
 /**
- * Time between two writes of the probe, the client that measures downtime. It is longer than for
- * Faultline's own hosts, because many clients need one connection for each write in flight.
+ * Time between two writes of the probe. It is longer than for Faultline's own hosts, because many
+ * clients need one connection for each write in flight.
  */
 export const PROBE_PERIOD_MS = 10;
 

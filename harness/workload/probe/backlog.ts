@@ -1,14 +1,13 @@
 /**
- * Bounds the work that the probe leaves with an application. The probe is the client that measures
- * downtime, by sending a request in each slot of a fixed timetable. A request that timed out may
- * still be in the application's queue, so it counts until any request is served again. Without a
- * bound, the requests of a long outage would keep the application down after it.
+ * Bounds the work that the probe leaves with an application. A request that timed out may still be
+ * in the application's queue, so it counts until any request is served again. Without a bound, the
+ * requests of a long outage would keep the application down after it.
  *
  * An application is congested while some requests time out and others nearly do. A reply is then
  * luck, and no sign of an empty queue. It offsets only the timeouts of a healthy baseline. Timeouts
  * beside quick replies, as with one replica that hangs, are no congestion.
  *
- * The probe asks `admit` in each slot, and reports how each admitted request ended.
+ * The probe asks `admit` in each slot of its timetable, and reports how each admitted request ended.
  */
 import type { Micros } from "../../record/types.ts";
 import type { Ending } from "../contract.ts";

@@ -1,14 +1,13 @@
 /**
- * Bounds the writes that the probe has open with an application under an emulator. The probe is the
- * client that measures downtime, by writing in each slot of a fixed timetable.
+ * Bounds the writes that the probe has open with an application under an emulator.
  *
  * A takeover leaves the emulator cold, and requests then pile up. A crowd makes a pool open
  * connections, each of which costs the emulator more than many requests. A pool that keeps few idle
  * ones opens them again and again, so the probe's own rate would keep the application down.
  *
- * While the limit is reached, the next slot waits, and stands for those that follow it. The history
- * has it from its own time, so the wait counts as downtime. No queue builds up, which would turn a
- * slower link into an outage.
+ * While the limit is reached, the next scheduled write waits, and stands for those that follow it.
+ * The history has it from its own time, so the wait counts as downtime. No queue builds up, which
+ * would turn a slower link into an outage.
  */
 import type { RequestDetails } from "../../record/request-details.ts";
 import { type Micros, NOT_SENT } from "../../record/types.ts";

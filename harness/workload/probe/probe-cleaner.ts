@@ -1,6 +1,6 @@
 /**
- * Reads back and deletes the oldest keys of the probe, the client that measures downtime by writing
- * a new key at a fixed rate. An application with little memory can then run for hours.
+ * Reads back and deletes the oldest keys of the probe. An application with little memory can then
+ * run for hours.
  */
 
 import type { Clock, Ending, Pace } from "../../rig/connection.ts";

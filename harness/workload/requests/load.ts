@@ -1,7 +1,6 @@
 /**
- * Runs a user's `.http` request file as the probe, the client that writes at a fixed rate to
- * measure downtime. `prove` tests the file before any fault, `choose` and `endpoint` supply the
- * writes, and `readBack` looks for them at the end.
+ * Runs a user's `.http` request file as the probe. `prove` tests the file before any fault,
+ * `choose` and `endpoint` supply the writes, and `readBack` looks for them at the end.
  *
  * The history holds a `write` of the key `<id>` for each attempt, and one operation with the replies
  * of the reads.

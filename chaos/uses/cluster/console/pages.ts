@@ -1,7 +1,7 @@
 /**
  * Serves the web console's pages: the open browser tabs, each with one WebSocket. It pushes the
- * cluster's state and latency chart to them, and performs their requests. A probe is the client
- * that measures that latency. With no page open, no probe runs.
+ * cluster's state and latency chart to them, and performs their requests. With no page open, no
+ * probe runs.
  */
 import * as v from "valibot";
 import type { WebSocket } from "ws";

@@ -1,8 +1,6 @@
 /**
  * Starts a cluster and measures one point of a sweep (one distance at one protection level) before
  * its deadline. The point's folder has the same layout as that of any other run.
- *
- * The "probe" is a client that writes at a fixed rate during the site loss, to measure downtime.
  */
 
 import { join } from "node:path";

@@ -47,8 +47,8 @@ export interface SimRigOptions {
 }
 
 /**
- * How long a mid-step kill waits for a suitable step. A host steps at every tick, and the probe,
- * the client that measures downtime, writes once per period.
+ * How long a mid-step kill waits for a suitable step. A host steps at every tick, and the probe
+ * writes once per period.
  */
 const ARMED_KILL_MAX_US = millis(25);
 /**
