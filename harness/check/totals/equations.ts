@@ -30,6 +30,8 @@ export interface Equation {
   readonly gains: readonly number[];
 }
 
+type Sum = Omit<Equation, "table">;
+
 /** An unacknowledged write may leave its rows, and as many that undo them, as a refund does. */
 const PARTIAL_STEPS = 2;
 const ANY = Number.MAX_SAFE_INTEGER;
@@ -88,7 +90,7 @@ export function equationOf(
 }
 
 /** By how much it is beyond its range, if that many writes of the first groups are stored. */
-function excessOf(equation: Equation, sizes: readonly number[], stored: readonly number[]): number {
+function excessOf(equation: Sum, sizes: readonly number[], stored: readonly number[]): number {
   const { total, gains, slack } = equation;
   const rest = equation.rest - sumOf(stored.map((count, group) => count * (gains[group] ?? 0)));
   const open = gains.map((gain, group) => gain * (sizes[group] ?? 0)).slice(stored.length);
@@ -99,8 +101,8 @@ function excessOf(equation: Equation, sizes: readonly number[], stored: readonly
 }
 
 /** How many writes of each group are stored, if any numbers satisfy all equations. */
-function solve(
-  equations: readonly Equation[],
+export function solve(
+  equations: readonly Sum[],
   sizes: readonly number[],
   stored: readonly number[] = [],
 ): readonly number[] | undefined {

@@ -3,6 +3,8 @@
  * the totals are read after each that fails, and again once the application has acknowledged one.
  */
 import type { RecordedTotals } from "../../record/totals.ts";
+import { groupBy } from "../shared/stats.ts";
+import { solve } from "./equations.ts";
 import { isAmount, startOf, stepOf, type Total, toleranceOf } from "./steps.ts";
 
 export interface Outages {
@@ -24,6 +26,8 @@ class Walk {
   readonly open = new Map<string, number>();
   /** A reading of this outage lacked a write or had one too many, which an open one could hide. */
   isDoubted = false;
+  /** Several writes took effect between two readings. One that did so twice would look the same. */
+  isMixed = false;
   readonly #totals: readonly Total[];
   readonly #believed = new Map<string, number>();
 
@@ -43,7 +47,7 @@ class Walk {
     this.#believed.set(id, Math.max(stage, this.#believed.get(id) ?? 0));
   }
 
-  /** Whether the totals fit, with at most one more write of this outage stored. */
+  /** Whether the totals fit, with more writes of this outage stored. */
   fit(): boolean {
     const isRest = (restOf: (total: Total) => number): boolean =>
       this.#totals.every(
@@ -53,6 +57,7 @@ class Walk {
     const open = [...this.open];
     const stored = open.findLast(([id, sent]) => isRest((total) => this.#gainOf(total, id, sent)));
     if (stored !== undefined) this.advance(...stored);
+    if (stored !== undefined || this.#fitSeveral()) return true;
     const isOutside = (total: Total, index: number): boolean => {
       const gains = open.map(([id, sent]) => this.#gainOf(total, id, sent));
       const [least, most] = [Math.min(0, ...gains), Math.max(0, ...gains)];
@@ -61,8 +66,26 @@ class Walk {
         isAmount(total) && Math.max(least - rest, rest - most) > toleranceOf(total, total.moved)
       );
     };
-    this.isDoubted ||= stored === undefined && this.#totals.some(isOutside);
-    return stored !== undefined;
+    this.isDoubted ||= this.#totals.some(isOutside);
+    return false;
+  }
+
+  /** Requests that timed out in a queue take effect together. Later ones cannot lift a doubt. */
+  #fitSeveral(): boolean {
+    if (this.isDoubted) return false;
+    const stagesOf = ([id, sent]: [string, number]): string => `${this.#believed.get(id)} ${sent}`;
+    const groups = [...groupBy([...this.open], stagesOf).values()];
+    const sums = this.#totals.map((total, index) => {
+      const gains = groups.map(([first]) => (first ? this.#gainOf(total, ...first) : 0));
+      return { total, rest: this.rests[index] ?? 0, slack: [], gains };
+    });
+    const sizes = groups.map(({ length }) => length);
+    const counts = solve(sums, sizes);
+    if (counts === undefined) return false;
+    for (const write of groups.flatMap((group, at) => group.slice(0, counts[at])))
+      this.advance(...write);
+    this.isMixed = true;
+    return true;
   }
 
   close(isSettled: boolean): void {
@@ -71,6 +94,7 @@ class Walk {
     this.open.clear();
     this.rests.fill(0);
     this.isDoubted = false;
+    this.isMixed = false;
   }
 
   #gainOf(total: Total, id: string, stage: number): number {
@@ -106,7 +130,7 @@ export function outagesOf(recorded: RecordedTotals, totals: readonly Total[]): O
     hasWorkedOn ||= wasLeftApart && open.length === 0 && walk.rests.join() !== before;
     isApart = !walk.fit();
     isServed = after === "end" || (open.length === 0 && (isServed || writes.length > 0));
-    if (isServed && !isApart) walk.close(!walk.isDoubted);
+    if (isServed && !isApart) walk.close(!walk.isDoubted && !walk.isMixed);
   }
   const isClosed = isServed && !isApart;
   return { stages: walk.settled, isApart, isClosed, broken: hasWorkedOn ? undefined : broken };

@@ -1,8 +1,11 @@
 /** `@total`: a number that each write moves by the same step. */
 import t from "tap";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
+import { loadWorkload } from "../../../../harness/workload/registry.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
 import { sized } from "../../../support/size.ts";
+import { bench, endpointOf, SPEC, workloadOf } from "../bench.ts";
+import { troublesOf } from "./settle.ts";
 import { proved, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
@@ -56,6 +59,38 @@ await t.test("the verdict is that of counting by hand", async (t) => {
     t.same([found, lost], expected, `seed ${seed}`);
     load.close();
   }
+});
+
+await t.test("writes that land together after their timeouts are no damage", async (t) => {
+  const judged = async (first: number[], second: number) => {
+    const { state, shop } = wallet();
+    const load = await proved(t, shop, fileWith(TOTAL), { skipsPauses: true });
+    load.load.phase("fault");
+    state.next = first;
+    await load.write(first.length + 4);
+    load.fault();
+    state.next = [second];
+    await load.write(4);
+    return troublesOf(await load.judge());
+  };
+  t.same(await judged([0, 1], 1), []);
+  t.ok((await judged([2, 0], 0)).includes("atomicity fail"), "one write has two effects");
+  t.same(await judged([0, 0, 3], 1), ["durability unknown"], "three writes, or one thrice");
+});
+
+await t.test("no search for a rate sends writes out of turn", async (t) => {
+  const { shop } = wallet();
+  const folder = t.testdir({ "pay.http": fileWith(TOTAL) });
+  const workload = await loadWorkload("./pay.http", folder);
+  const { recorder, now } = bench();
+  const targets = [{ site: "s1", target: endpointOf(await shop.listen(t)) }];
+  const sentWith = async (choosesRate: boolean) => {
+    const spec = { ...SPEC, kind: "probe", clients: 0, workload, choosesRate } as const;
+    const before = shop.seen.length;
+    (await workloadOf(t, { spec, targets, recorder, now })).close();
+    return shop.seen.slice(before).filter(({ line }) => line.startsWith("POST")).length;
+  };
+  t.equal(await sentWith(true), await sentWith(false));
 });
 
 await t.test("a retry that moves the balance twice fails beside its listing", async (t) => {
