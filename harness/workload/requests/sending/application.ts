@@ -235,8 +235,7 @@ export class Application {
   async #sendSetup(via: HttpSender): Promise<Exchange | null> {
     const session = this.#session;
     for (const [index, request] of this.file.setup.entries()) {
-      // A form's token may be valid for one attempt only, so a GET is sent again.
-      if (this.#done.has(request) && request.method !== "GET") continue;
+      if (this.#done.has(request) && !this.#isStillNeeded(request)) continue;
       const cookies = session.jar.summary();
       const replies: HttpReply[] = [];
       const sender = recording(via, replies, this.#earlier?.replies[index]);
@@ -249,6 +248,13 @@ export class Application {
       this.setupRecord.replies[index] = replies;
     }
     return null;
+  }
+
+  /** A form's token may be valid for one attempt only. Once a login has used it, its form is gone. */
+  #isStillNeeded({ method, block }: Request): boolean {
+    const uses = this.#references.filter(({ part }) => part.source === block);
+    const isSpent = uses.length > 0 && uses.every(({ user }) => this.#done.has(user));
+    return method === "GET" && !isSpent;
   }
 
   /** @param isServed if given, the new login is kept only if it is served and the old one is not */

@@ -242,3 +242,27 @@ await t.test("a setup may use a WebDAV method", async (t) => {
   await proved(t, shop, `# @name setup\nMKCALENDAR http://cluster/work\n###\n${fileOf(BY_NUMBER)}`);
   t.equal(sent(shop, "MKCALENDAR /work"), 1);
 });
+
+await t.test("a setup that is tried again does not fetch a form that it has sent", async (t) => {
+  let tries = 0;
+  const shop = shopWith(({ line, headers }, usual): Reply => {
+    if (line === "GET /") return [200, headers.cookie ? {} : { token: "once" }];
+    if (line === "POST /login") return [204, "", { "set-cookie": "s=1" }];
+    if (line === "GET /form") return [200, { token: `form-${tries}` }];
+    if (line === "POST /project") return ++tries < 2 ? [503] : [201];
+    return usual();
+  });
+  const setup = [
+    "setup-page\nGET http://cluster/",
+    "setup-login\nPOST http://cluster/login\n\n{{setup-page.response.body.$.token}}",
+    "setup-form\nGET http://cluster/form",
+    "setup-project\nPOST http://cluster/project\n\n{{setup-form.response.body.$.token}}",
+  ].map((request) => `### ${request}\n\n`);
+  await proved(t, shop, `${setup.join("")}###\n${fileOf(BY_NUMBER)}`, { readyMs: 5_000 });
+  const tokens = shop.seen.filter(({ line }) => line === "POST /project").map(({ body }) => body);
+  t.same(
+    tokens.slice(0, 2),
+    ["form-0", "form-1"],
+    "the form of the failed request is fetched again",
+  );
+});
