@@ -9,6 +9,7 @@ import { cookiesSetBy, pathOf, placeIn, placeInPage } from "./replies.ts";
 import { keyInUrl, linksBeside } from "./url-keys.ts";
 import {
   isCredential,
+  isDate,
   isKeyLike,
   isKeyName,
   isNamedText,
@@ -243,9 +244,9 @@ export class Tracer {
     if (made !== undefined) return made;
     if (isOpaque(value) || (isCredential(field) && value.length >= 8))
       return this.#tokenOf(value, user);
-    // A form may hold the key of an object that its page has made.
-    if (place !== "body" || !isKeyName(name) || field.keys.length > 0 || value === "0")
-      return undefined;
+    // A form may hold the key of an object that its page has made, or the time of its last change.
+    const isOfPage = isKeyName(name) || isDate(value);
+    if (place !== "body" || !isOfPage || field.keys.length > 0 || value === "0") return undefined;
     const source = this.#pageBefore(user);
     const input = source && placeInPage(source.reply, value, name);
     return source && input ? { kind: "token", source, place: input, value } : undefined;

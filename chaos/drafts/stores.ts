@@ -119,7 +119,7 @@ function folderOf({ service, path, file }: Stored): Path {
 async function fleetingIn(place: Place, services: Services): Promise<Look> {
   const look = await count({ kind: "count", ...place }, services, LOOK_MS);
   const isFleeting = (table: string): boolean =>
-    /^\w+$/.test(table) && wordsOf(table).some((word) => FLEETING.includes(singularOf(word)));
+    /^\w[\w.]*$/.test(table) && wordsOf(table).some((word) => FLEETING.includes(singularOf(word)));
   return new Map("error" in look ? [] : [...look].filter(([table]) => isFleeting(table)));
 }
 

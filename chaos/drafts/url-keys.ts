@@ -15,6 +15,8 @@ export interface UrlKey {
 }
 
 const PLAIN_PATTERN = /^[\w./?=&*-]+$/;
+/** Such as `issue12`. Inside a path, that is more often a name such as `v1`. */
+const NUMBERED = /^[A-Za-z]+-?\d+$/;
 /** A page is parsed once for each. */
 const PATTERNS_MAX = 10;
 
@@ -26,7 +28,10 @@ export function keyInUrl(url: string): UrlKey | undefined {
   const parts = (inQuery ? path + query?.slice(0, inQuery.index + inQuery[0].length) : path).split(
     /([/=])/,
   );
-  const at = parts.findLastIndex(isKeyLike);
+  const isLast = (index: number): boolean => index === parts.length - 1;
+  const at = parts.findLastIndex(
+    (it, index) => isKeyLike(it) || (isLast(index) && NUMBERED.test(it)),
+  );
   const value = parts[at];
   const start = parts.slice(0, Math.max(at, 0)).findLastIndex(isKeyLike) + 1;
   const pattern = parts

@@ -35,6 +35,10 @@ export function isUuid(value: string): boolean {
   return UUID.test(value);
 }
 
+export function isDate(value: string): boolean {
+  return DATE.test(value);
+}
+
 /** Whether it looks generated, as a token or a random key does. */
 export function isOpaque(value: string): boolean {
   const isToken = /^[\w.~+/=:|%-]+$/.test(value) && !/^\/|:\/\//.test(value) && !DATE.test(value);

@@ -101,3 +101,16 @@ await t.test("a page that takes the browser's password for a session is the logi
   ]);
   t.match(setup, /### setup_login\n.*GET \{\{host\}\}\/login\nAuthorization: Basic \{\{auth/s);
 });
+
+await t.test("an edit takes a numbered name and the last change from its own object", async (t) => {
+  const changed = "2026-03-04.10:20:30";
+  const { files } = await drafted(t, [
+    form("/v1/issue", "title=Paper+jam", "/v1/issue7?message=created"),
+    page("/v1/issue7", `<input type="hidden" name="changed" value="${changed}">`),
+    form("/v1/issue7", `action=edit&changed=${changed}&due=2026-05-06`, "/v1/issue7"),
+  ]);
+  const edit = Object.values(files)[1];
+  t.match(edit, "POST {{host}}/v1/{{%write_create.response.headers.Location./v1/*}}");
+  t.match(edit, "changed={{%write_page.response.body.//input[@name='changed']/@value}}");
+  t.match(edit, "due=2026-05-06", "a date that the user typed stays");
+});
