@@ -8,6 +8,7 @@
  * do if the copy hides a failure of the trial.
  */
 import { concernOf } from "../../../harness/check/concerns.ts";
+import { counted } from "../../../harness/check/shared/wording.ts";
 import { guestOf, isCheckpointed } from "../../../harness/guests/registry.ts";
 import { removeRunFolder } from "../../../harness/record/run-folder.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -128,6 +129,7 @@ class SharedBoot {
       return trial;
     }
     const { verdict } = trial.verdict;
+    if (verdict === "fail") attempt.say(`repeating the trial on the copy: ${reasonOf(trial)}`);
     const again = verdict === "fail" ? await this.#fromCopy(attempt) : undefined;
     const shown = again === undefined ? ["pass"] : failuresOf(again);
     if (failuresOf(trial).every((it) => shown.includes(it))) {
@@ -147,6 +149,7 @@ class SharedBoot {
     this.#copy = new BootCopy(booted.deployed.project);
     await this.#copy.take(booted.deployed, booted.host);
     const own = this.#loads.get(plan.workload.name);
+    if (own !== undefined) say(`proving ${counted(this.#loads.size, "request file")} on it`);
     if (own !== undefined) this.#lessons.set(own.name, await booted.prove(own));
     for (const load of this.#loads.values()) {
       if (load === own) continue;
