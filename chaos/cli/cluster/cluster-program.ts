@@ -84,7 +84,8 @@ function addDr(program: Command, shell: Shell, end: End): void {
 const FAULT_HELP = `
 Targets: active, standby, random, a host, a quorum service, a link (a>b/alink0),
 all links of a host, between-sites, all. Without --for a fault lasts until it
-is healed. Channels: alink0, alink1, alink (both), mgmt, quorum, lan, trunk.
+is healed. Channels: alink0, alink1, alink (both), mgmt, quorum, storage, lan,
+trunk.
 
 Examples:
   faultline fault kill-host --on active

@@ -220,7 +220,7 @@ export function addRunCommands(program: Command, shell: Shell, end: End): void {
     )
     .option("--plan <file>", "reuse the plan.json of an earlier run")
     .option("--keep-going", "continue a search on a server after a failure")
-    .option("--keep-cluster", "leave the cluster up after the run", false)
+    .option("--keep-cluster", "keep the cluster up after the run, until Ctrl-C", false)
     .option(...BASELINE)
     .addHelpText("after", RUN_HELP)
     .action(async (scenarios, options) => {

@@ -94,7 +94,7 @@ function docOf(node: ts.Node): string {
   const [, comment = ""] = /\/\*\*((?:(?!\*\/).)*)\*\/\n? *$/s.exec(before) ?? [];
   return comment
     .replaceAll(/^\s*\* ?/gm, "")
-    .replaceAll(/@throws (.*[^.\s])\.?/g, "Throws $1.")
+    .replaceAll(/@throws ([^@]*[^@.\s])\.?/g, "Throws $1.")
     .replaceAll(/\bdocs\/[\w/-]+\.md/g, (page) => `[${basename(page)}](${relative(FOLDER, page)})`)
     .replaceAll(/\s+/g, " ")
     .trim();
