@@ -65,7 +65,11 @@ function gapsIn(reads: readonly CoveredRead[]): readonly string[] {
 export function coverageFacts(coverage: Coverage | undefined): readonly Fact[] {
   if (coverage === undefined) return [];
   const { write, reads } = coverage;
-  const requests = write.map(({ request, at }) => `${clipped(request, ROOM.request)} (${at})`);
+  // There may be room for one request, and a form's page says least about the write.
+  const isPage = ({ request }: Coverage["write"][number]): number => +request.startsWith("GET ");
+  const requests = write
+    .toSorted((left, right) => isPage(left) - isPage(right))
+    .map(({ request, at }) => `${clipped(request, ROOM.request)} (${at})`);
   // A table says more than the name of a read, so it gets the room first.
   const countsFirst = reads.toSorted((left, right) => right.tables.length - left.tables.length);
   const facts: readonly Fact[] = [

@@ -57,6 +57,14 @@ await t.test("the first screen of a pass and of a failure says what was covered"
   t.match(markdownOf(coverage, coverageWith({})), "That is the first run");
 });
 
+await t.test("a form's page does not crowd out the request that writes", async (t) => {
+  const write = ["GET", "POST"].map((method) => ({
+    request: `${method} http://app:8080/issues/keyword?template=item`,
+    at: "create-issue-keyword.http:4",
+  }));
+  t.match(rowsOf({ ...coverageWith({}), write }), /^ {2}write +POST /);
+});
+
 await t.test("4,000 tables take a few lines, and the page has them all", async (t) => {
   const names = (stem: string, length: number): readonly string[] =>
     Array.from({ length }, (_, index) => `${stem}_with_a_long_name_${index}`);

@@ -65,10 +65,12 @@ function describeFates(open: readonly TracedWrite[]): string {
   const absent = having("absent");
   const undone = absent.filter(({ readings }) => readings.some(({ answer }) => answer.isUndone));
   const cut = having("cut").length;
+  const covered = having("covered").length;
   return [
     `${grouped(having("whole", "doubled").length)} whole`,
     `${grouped(absent.length)} absent${undone.length > 0 ? ` (${grouped(undone.length)} undone by the application)` : ""}`,
     ...(cut > 0 ? [`${grouped(cut)} cut between two requests`] : []),
+    ...(covered > 0 ? [`${grouped(covered)} checked without their ids`] : []),
   ].join(", ");
 }
 
