@@ -18,7 +18,7 @@ export interface StoryRead extends QuotedExchange {
   readonly isWhole: boolean;
   /** How it differs from the replies for writes that no fault has hit, in sentences. */
   readonly differences?: readonly string[];
-  /** The reply for a whole write, before any fault. Only older verdicts have it. */
+  /** The reply for a whole write, before any fault. Runs do not set it. */
   readonly usualReply?: string;
 }
 
