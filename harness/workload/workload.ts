@@ -128,10 +128,8 @@ export class RunningLoad implements Workload {
     requireOneLoad(this.#spaces);
     if (spec.warmsEmulator === true) onProgress?.("warming the application");
     const places = this.#places.map((place) => this.#probedAt(place));
-    // The search for a rate sends writes side by side, and no reading would settle those that fail.
     const takesTurns = this.#spaces.some(({ requests }) => requests?.turnMs !== undefined);
-    const paced = takesTurns ? { ...spec, choosesRate: false } : spec;
-    const pace = await choosePace(clock, { spec: paced, places, beganAt, deadline, isClosed });
+    const pace = await choosePace(clock, { spec, places, beganAt, deadline, isClosed, takesTurns });
     this.probeTimeoutMs = pace.timeoutMs;
     if (isClosed()) return;
     recorder.phase("warm-up");

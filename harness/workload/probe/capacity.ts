@@ -31,6 +31,7 @@ export interface RateSearch {
   readonly session: SystemSession;
   /** Requests a second. */
   readonly rateMax: number;
+  readonly clientsMax?: number;
   /** Until then, an application that serves nothing may still be warming up. */
   readonly deadline: Micros;
   readonly isClosed: () => boolean;
@@ -41,7 +42,7 @@ export interface RateSearch {
  * then reports the failure.
  */
 export async function chooseRate(clock: Clock, search: RateSearch): Promise<number> {
-  const { rateMax, deadline, isClosed } = search;
+  const { rateMax, clientsMax = CLIENTS_MAX, deadline, isClosed } = search;
   let best = await throughputOf(1, clock, search);
   while (best === 0) {
     if (clock.now() >= deadline || (await clock.until(isClosed, clock.now() + TRIAL.us)))
@@ -49,7 +50,7 @@ export async function chooseRate(clock: Clock, search: RateSearch): Promise<numb
     best = await throughputOf(1, clock, search);
   }
   let flatTrials = 0;
-  for (let clients = 2; clients <= CLIENTS_MAX && flatTrials < FLAT_TRIALS; clients *= 2) {
+  for (let clients = 2; clients <= clientsMax && flatTrials < FLAT_TRIALS; clients *= 2) {
     if (best >= SPARE_FACTOR * rateMax) break;
     const throughput = await throughputOf(clients, clock, search);
     flatTrials = throughput < GAIN_MIN * best ? flatTrials + 1 : 0;

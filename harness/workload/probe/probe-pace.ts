@@ -21,6 +21,8 @@ interface Setting {
   readonly beganAt: Micros;
   readonly deadline: Micros;
   readonly isClosed: () => boolean;
+  /** Writes go one at a time. No reading would settle several that time out together. */
+  readonly takesTurns?: boolean;
 }
 
 /** A write that waits for its turn has this multiple of its usual time before the next is due. */
@@ -55,7 +57,8 @@ export async function choosePace(clock: Clock, setting: Setting): Promise<ProbeP
     timeoutBeyondWarmUpMs === undefined ? timeoutMs : Math.max(timeoutMs ?? TIMEOUT_MS, soFarMs);
   const session = place.target.dial({ timeoutMs: patienceMs });
   const rateMax = (places.length * 1_000) / periodMs;
-  const search = { session, rateMax, deadline, isClosed };
+  const clients = setting.takesTurns === true && { clientsMax: 1 };
+  const search = { session, rateMax, deadline, isClosed, ...clients };
   const alone = warmsEmulator ? await warmUp(clock, search) : null;
   const rate =
     alone === null ? await chooseRate(clock, search) : Math.min(rateMax, rateFor(alone, true));

@@ -1,9 +1,12 @@
 /** `@total`: a number that each write moves by the same step. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import t from "tap";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
 import { loadWorkload } from "../../../../harness/workload/registry.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/syntax/file.ts";
-import { sized } from "../../../support/size.ts";
+import { fullSizeTest, sized } from "../../../support/size.ts";
 import { bench, endpointOf, SPEC, workloadOf } from "../bench.ts";
 import { troublesOf } from "./settle.ts";
 import { proved, shopWith } from "./shop.ts";
@@ -78,19 +81,32 @@ await t.test("writes that land together after their timeouts are no damage", asy
   t.same(await judged([0, 0, 3], 1), ["durability unknown"], "three writes, or one thrice");
 });
 
-await t.test("no search for a rate sends writes out of turn", async (t) => {
-  const { shop } = wallet();
-  const folder = t.testdir({ "pay.http": fileWith(TOTAL) });
-  const workload = await loadWorkload("./pay.http", folder);
-  const { recorder, now } = bench();
-  const targets = [{ site: "s1", target: endpointOf(await shop.listen(t)) }];
-  const sentWith = async (choosesRate: boolean) => {
+await fullSizeTest("the search for a rate sends no writes side by side", async (t) => {
+  const seen = { balance: 0, open: 0, mostOpen: 0, delayMs: 0 };
+  const server = createServer((request, response) => {
+    if (request.resume().method === "GET") return void response.end(`{"balance":${seen.balance}}`);
+    seen.open += 1;
+    seen.mostOpen = Math.max(seen.mostOpen, seen.open);
+    setTimeout(() => {
+      seen.open -= 1;
+      seen.balance += 1;
+      response.end();
+    }, seen.delayMs);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  const workload = await loadWorkload("./pay.http", t.testdir({ "pay.http": fileWith(TOTAL) }));
+  const { port } = server.address() as AddressInfo;
+  const targets = [{ site: "s1", target: { ...endpointOf(port), deployment: { identity: seen } } }];
+  const start = async (choosesRate: boolean) => {
     const spec = { ...SPEC, kind: "probe", clients: 0, workload, choosesRate } as const;
-    const before = shop.seen.length;
-    (await workloadOf(t, { spec, targets, recorder, now })).close();
-    return shop.seen.slice(before).filter(({ line }) => line.startsWith("POST")).length;
+    (await workloadOf(t, { spec, targets, ...bench() })).close();
   };
-  t.equal(await sentWith(true), await sentWith(false));
+  // Only the first start has a proof, whose writes go side by side.
+  await start(false);
+  Object.assign(seen, { mostOpen: 0, delayMs: 50 });
+  await start(true);
+  t.equal(seen.mostOpen, 1);
 });
 
 await t.test("a retry that moves the balance twice fails beside its listing", async (t) => {
