@@ -7,6 +7,7 @@ import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { edit } from "../../support/protected-stack.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { inProject, leftOf } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -43,21 +44,29 @@ async function run(t: Test, cwd: string, flags: string): Promise<readonly string
 }
 
 // The setup is refused after any other run's write, and without the volume of the service outside.
-await t.test("runs from the copy pass, and none sees another's writes", options, async (t) => {
-  const flags = "--guest ./compose.yml#store --workload ./requests/note.http --runs 2 --jobs 1";
-  t.same(await run(t, project(t), flags), ["pass on the copy", "pass on the copy"]);
-});
+await fullSizeTest(
+  "runs from the copy pass, and none sees another's writes",
+  options,
+  async (t) => {
+    const flags = "--guest ./compose.yml#store --workload ./requests/note.http --runs 2 --jobs 1";
+    t.same(await run(t, project(t), flags), ["pass on the copy", "pass on the copy"]);
+  },
+);
 
 await t.test("a file that stores something else after a restart fails", options, async (t) => {
   const runs = await run(t, project(t), "--guest ./compose.yml --workload ./requests --jobs 1");
   t.same(runs, ["pass on the copy", "fail on a first boot"]);
 });
 
-await t.test("writes that only a first boot leaves unflushed are lost", options, async (t) => {
-  const cwd = project(t);
-  edit(cwd, "compose.yml", "SYNCHRONOUS: FULL", 'SYNCHRONOUS: "OFF"');
-  // The drain is first by name, and loses nothing.
-  const flags = "level2/drain --guest ./compose.yml --workload ./requests/note.http --jobs 1";
-  const expected = ["fail on a first boot", "pass on a first boot"];
-  t.same(await run(t, cwd, flags), expected, "the trial counts as the crash's run");
-});
+await fullSizeTest(
+  "writes that only a first boot leaves unflushed are lost",
+  options,
+  async (t) => {
+    const cwd = project(t);
+    edit(cwd, "compose.yml", "SYNCHRONOUS: FULL", 'SYNCHRONOUS: "OFF"');
+    // The drain is first by name, and loses nothing.
+    const flags = "level2/drain --guest ./compose.yml --workload ./requests/note.http --jobs 1";
+    const expected = ["fail on a first boot", "pass on a first boot"];
+    t.same(await run(t, cwd, flags), expected, "the trial counts as the crash's run");
+  },
+);
