@@ -33,7 +33,7 @@ await t.test("fsync=off loses writes, beside the user's own stack", { ...options
     const { status, out, err } = await inProject(cwd, `${RUN} --workload-option drainMs=3s`);
     t.equal(status, 1, "exit status", { out, err });
     t.ok(latestVerdict(cwd).lost.acknowledged > 0, "writes are lost", { out });
-    t.match(flat(out), /volume data of db had no flush while [\d,]+ writes were .* fsync/);
+    t.match(flat(out), /volume data of db had no flush while [\d,]+ (lost )?writes were .* fsync/);
     t.same(await state(), before, "the user's stack and its data are untouched");
     t.same(await leftOf(projectIn(err)), []);
   } finally {
