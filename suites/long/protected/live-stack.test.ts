@@ -67,8 +67,9 @@ await t.test("a stack keeps its ports and data through two failovers", options, 
       await statesOf(stack),
       "app running,cache running,db healthy,front running,migrate completed,worker running",
     );
+    // A slow boot's progress event repeats the last line, in quotes.
     t.same(
-      (await stack.compose("logs host-a host-b")).match(/(?<=migrate \| )\w*/g),
+      (await stack.compose("logs host-a host-b")).match(/(?<=[^"]migrate \| )\w*/g),
       ["SET", "CREATE", "CREATE", "CREATE", "CREATE"],
       "the job ran once",
     );
