@@ -24,7 +24,7 @@ import { countFailovers, hasDroppedDisk } from "./failovers.ts";
 import { measureOperations, measureRequests, prepareRequests, writesOf } from "./latency.ts";
 import { replayOutages } from "./outage-trial.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
-import { addFigures, checkTimedWrites } from "./point-checks.ts";
+import { addFigures, addStarvation, checkTimedWrites } from "./point-checks.ts";
 import { countLoad, measureResync } from "./resync-trial.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
 import { clientCountsOf, measureThroughput, USUAL_CLIENTS } from "./throughput.ts";
@@ -95,6 +95,7 @@ export async function measurePoint(
   }
   const run = await session.judge(spec.dr === undefined ? "redundant" : "served");
   addFigures(point, run, session, timedLost);
+  await addStarvation(point, run, session);
   return point;
 }
 

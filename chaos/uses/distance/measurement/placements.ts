@@ -25,7 +25,7 @@ import { countFailovers } from "./failovers.ts";
 import { measureRequests } from "./latency.ts";
 import { emptyPoint } from "./measure-point.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
-import { addFigures } from "./point-checks.ts";
+import { addFigures, addStarvation } from "./point-checks.ts";
 import { loseActiveSite, untilRedundant } from "./site-loss.ts";
 import { unlessStalled } from "./stalls.ts";
 import { spanOf } from "./testbed.ts";
@@ -119,6 +119,7 @@ export async function measurePlacements(
     for (const search of searches) await search();
   });
   addChecks(last, run, experiment);
+  await addStarvation(last, run, session);
   checks.violations = last.violations;
 }
 
@@ -138,7 +139,6 @@ async function unlessIncomplete(checks: Measurement, work: () => Promise<void>):
 
 function addChecks(checks: Measurement, run: VerdictDocument, { session }: Experiment): void {
   addFigures(checks, run, session, 0);
-  if (run.starved !== undefined) checks.overload.push(run.starved);
   // The timeouts were chosen for the count's long links, so this is not the user's downtime.
   checks.downtimeMs = null;
 }

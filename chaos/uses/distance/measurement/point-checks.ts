@@ -16,6 +16,7 @@ import type {
 } from "../../../../harness/record/types.ts";
 import { has } from "../../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
+import { wasStarved } from "../../../../harness/support/starvation.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import type { RunSession } from "../../../run/session.ts";
 
@@ -61,6 +62,21 @@ export function addFigures(
   } else if (has(rig, "disks") && isJudged("divergence")) {
     point.divergentBlocks = divergence.knownBlocks + divergence.silentBlocks;
   }
+}
+
+/**
+ * Notes that the machine was starved during the site loss of an incomplete point. The run's verdict
+ * says so only if a check failed, and a takeover that is merely late fails none.
+ * Call this after the cluster has stopped, so that it is not measured as other work.
+ */
+export async function addStarvation(
+  point: Measurement,
+  run: VerdictDocument,
+  { machine }: RunSession,
+): Promise<void> {
+  if (point.incomplete === null || machine === null) return;
+  const evidence = run.starved ?? (await wasStarved(machine.stop()));
+  if (evidence !== null) point.overload.push(evidence);
 }
 
 /** A loss that one check found is certain. That nothing was lost takes every check. */
