@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { copyOfGuestbook, edit } from "../../support/protected-stack.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { allText, inProject, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -62,7 +63,7 @@ await t.test("the figures are the application's, at its site", options, async (t
   t.same(await leftOf(projectIn(err)), []);
 });
 
-await t.test("a host's container that exits is quoted", options, async (t) => {
+await fullSizeTest("a host's container that exits is quoted", options, async (t) => {
   const cwd = copyOfGuestbook(t);
   edit(cwd, "compose.yml", "image: postgres:18", "image: postgres:18\n    user: stranger");
   const line = "run level2/kill-active --guest ./compose.yml#db";
