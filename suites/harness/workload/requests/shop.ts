@@ -81,9 +81,13 @@ export function withLinesOf(stories: readonly Story[], file: string): string {
   ]);
   return additions.reduce((text, { lines, above }) => {
     const name = above === "the write" ? "write\\S*" : above.split(" ")[0];
-    const heading = new RegExp(`^(###|# @name) ${name}\n|$(?!.)`, "ms");
-    const added = lines.filter((line) => !text.includes(`${line}\n`)).map((line) => `${line}\n`);
-    return text.replace(heading, (found) => found + added.join(""));
+    const heading = new RegExp(`^(###|# @name) ${name}\n(# @[^\n]*\n)*|$(?!.)`, "ms");
+    return text.replace(heading, (found) => {
+      // An `@allow` holds for one read, and the other lines for the whole file.
+      const isNew = (line: string) =>
+        !(line.startsWith("# @allow") ? found : text).includes(`${line}\n`);
+      return found + lines.flatMap((line) => (isNew(line) ? `${line}\n` : [])).join("");
+    });
   }, file);
 }
 
