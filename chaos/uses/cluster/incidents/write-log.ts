@@ -22,6 +22,8 @@ const REACH_US = 2 * AROUND;
 
 interface Write {
   sentAt: Micros;
+  /** The harness held it up until then, so only a write that was sent later can overtake it. */
+  heldUntil: Micros;
   end: { readonly at: Micros; readonly kind: Ending["kind"] } | null;
 }
 
@@ -44,7 +46,7 @@ export class WriteLog {
 
   /** Returns the function that records how the write ended. */
   sent(sentAt: Micros): (at: Micros, kind: Ending["kind"]) => void {
-    const write: Write = { sentAt, end: null };
+    const write: Write = { sentAt, heldUntil: -Infinity, end: null };
     this.#settle(sentAt);
     this.#writes.push(write);
     return (at, kind) => {
@@ -55,7 +57,11 @@ export class WriteLog {
 
   /** The harness held the writes for this time. */
   excuse(from: Micros, to: Micros): void {
-    for (const write of this.#writes) if (write.end === null) write.sentAt += to - from;
+    const hung = this.#hungWrites();
+    for (const write of this.#writes.filter(({ end }) => end === null)) {
+      write.sentAt += to - from;
+      if (!hung.includes(write)) write.heldUntil = to;
+    }
   }
 
   /** An incident that directly follows another keeps that one's baseline. */
@@ -84,9 +90,7 @@ export class WriteLog {
 
   /** A write still waits, although a later one was acknowledged. */
   hasHungWrite(): boolean {
-    return this.#timed(Infinity).some(
-      ({ sentAt, endedAt }) => endedAt === Infinity && sentAt >= this.#startedAt,
-    );
+    return this.#hungWrites().length > 0;
   }
 
   /** Those of the open incident. A hung write has waited until `now`. */
@@ -95,6 +99,16 @@ export class WriteLog {
       ({ sentAt }) => sentAt >= this.#settledUntil && sentAt < sentBefore,
     );
     return spansOf([...this.#settled, ...recent]).filter(({ to }) => to > this.#incidentFrom);
+  }
+
+  #hungWrites(): readonly Write[] {
+    const index = this.#writes.findLastIndex(({ end }) => end?.kind === "ok");
+    const answered = this.#writes[index];
+    if (answered === undefined) return [];
+    return this.#writes
+      .slice(0, index)
+      .filter(({ sentAt, end }) => end === null && sentAt >= this.#startedAt)
+      .filter(({ heldUntil }) => heldUntil < answered.sentAt);
   }
 
   #timed(now: Micros): readonly TimedWrite[] {

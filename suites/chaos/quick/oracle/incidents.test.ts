@@ -138,6 +138,21 @@ await t.test("one hung write is the downtime, and its incident waits for it", as
   t.has((await watch({ ...quick, outages }, true, crash)).incident, { downtimeMs: 1_700 });
 });
 
+await t.test("a write that is overtaken during a slow read does not hang yet", async (t) => {
+  const log = new WriteLog();
+  log.sent(0)(1e3, "ok");
+  log.sent(1e6);
+  log.excuse(1.5e6, 2e6);
+  const overtaking = log.sent(2e6);
+  log.excuse(2e6, 3e6);
+  overtaking(3e6, "ok");
+  t.equal(log.hasHungWrite(), false);
+  log.sent(4e6)(4.1e6, "ok");
+  t.equal(log.hasHungWrite(), true, "it hangs if a write overtakes it after the read");
+  log.excuse(5e6, 6e6);
+  t.equal(log.hasHungWrite(), true, "the next read does not hide that");
+});
+
 await t.test("a few recent writes give the same wait as a run's whole history", async (t) => {
   const ending = fc.tuple(fc.integer({ min: 1, max: 8e6 }), fc.boolean());
   const property = fc.property(fc.array(ending, { minLength: 100 }), (endings) => {
