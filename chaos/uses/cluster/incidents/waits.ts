@@ -1,6 +1,7 @@
 /** Finds the waits in an incident that are no part of a failover, and may be most of its downtime. */
+import { isEvent } from "../../../../harness/record/events.ts";
 import type { Incident, Wait } from "../../../../harness/record/incidents.ts";
-import type { Micros } from "../../../../harness/record/types.ts";
+import type { Micros, RunEvent } from "../../../../harness/record/types.ts";
 import type { VmStatus } from "../control/control.ts";
 import { SILENT_US } from "./gaps.ts";
 
@@ -8,8 +9,9 @@ export interface Situation {
   readonly now: Micros;
   readonly vm: VmStatus;
   readonly silentSites: readonly string[];
-  /** The application's. */
+  /** The application's, and the switch there. */
   readonly site: string | undefined;
+  readonly switchName: string | undefined;
 }
 
 /** Follows one VM. */
@@ -17,6 +19,18 @@ export class Waits {
   #incident: string | undefined;
   #since = new Map<string, Micros>();
   #found = new Map<string, Wait>();
+  /** The switches without a path to the VM. */
+  readonly #cutOff = new Set<string | undefined>();
+
+  /** Takes the VM's events since the last call. */
+  follow(events: readonly RunEvent[]): void {
+    for (const event of events) {
+      const [, name] = event.source.split(" ");
+      if (isEvent(event, "exit")) this.#cutOff.add(event.process);
+      if (isEvent(event, "unfollowed")) this.#cutOff.add(name);
+      if (isEvent(event, "announce") && event.state === "accepted") this.#cutOff.delete(name);
+    }
+  }
 
   /**
    * A failover passes through both states, so a wait counts once it has lasted as long as a silence.
@@ -28,8 +42,9 @@ export class Waits {
       this.#since = new Map();
       this.#found = new Map();
     }
-    const { now } = situation;
-    const present = new Map(waitsIn(situation).map((wait) => [JSON.stringify(wait), wait]));
+    const { now, switchName } = situation;
+    const waits = waitsIn(situation, this.#cutOff.has(switchName));
+    const present = new Map(waits.map((wait) => [JSON.stringify(wait), wait]));
     this.#since = new Map([...present.keys()].map((key) => [key, this.#since.get(key) ?? now]));
     for (const [key, wait] of present)
       if (now - (this.#since.get(key) ?? now) >= SILENT_US) this.#found.set(key, wait);
@@ -37,10 +52,11 @@ export class Waits {
   }
 }
 
-function waitsIn({ vm, silentSites, site }: Situation): readonly Wait[] {
+/** Silence alone proves no lost site, because a slow guest may answer one site's ping long before another's. */
+function waitsIn({ vm, silentSites, site }: Situation, isCutOff: boolean): readonly Wait[] {
   if (vm.active === null) return hostsWithoutQuorum(vm).map((host) => ({ for: "quorum", host }));
   const isServedElsewhere = silentSites.length < vm.clients.length;
-  return site !== undefined && isServedElsewhere && silentSites.includes(site)
+  return site !== undefined && isCutOff && isServedElsewhere && silentSites.includes(site)
     ? [{ for: "site", site }]
     : [];
 }

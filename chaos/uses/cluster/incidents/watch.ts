@@ -280,6 +280,7 @@ export class IncidentWatch {
       const own = fresh.filter((event) => concerns(event, name));
       const vm = status.vms?.find((other) => other.vm === name);
       if (vm !== undefined) this.#takeHostReports(vm, tracker, now);
+      this.#waits.get(name)?.follow(own);
       const causes = causesOf(name, status, rig);
       const earlier = tracker.openedAt();
       const ended = tracker.observe({
@@ -309,7 +310,9 @@ export class IncidentWatch {
     if (key.startedAt !== earlier) this.#store.note(key, this.#distance());
     if (vm === undefined) return;
     const silentSites = this.silentSites(key.vm);
-    const situation = { now: rig.now(), vm, silentSites, site: application?.site };
+    const site = application?.site;
+    const switchName = vm.clients.find((_client, index) => SITES[index] === site)?.site;
+    const situation = { now: rig.now(), vm, silentSites, site, switchName };
     this.#store.note(key, this.#waits.get(key.vm)?.take(key.startedAt, situation) ?? {});
   }
 

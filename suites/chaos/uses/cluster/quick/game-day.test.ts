@@ -90,10 +90,13 @@ function vmOf(active: string | null, quorum: "ok" | "failed", right = "ceded"): 
 }
 
 await t.test("a lasting wait is named, and the steps of a failover are not", async (t) => {
+  const events = [asRunEvent({ at: 0, source: "switch s1", what: "unfollowed" })];
   const waitsOf = (vm: VmStatus, silentSites: Situation["silentSites"], forUs = 1_000_000) => {
     const waits = new Waits();
-    waits.take("", { now: 0, vm, silentSites, site: "a" });
-    return waits.take("", { now: forUs, vm, silentSites, site: "a" }).waits;
+    const situation = { vm, silentSites, site: "a", switchName: "s1" };
+    waits.follow(events);
+    waits.take("", { ...situation, now: 0 });
+    return waits.take("", { ...situation, now: forUs }).waits;
   };
   t.same(waitsOf(vmOf(null, "failed"), ["a", "b"]), [{ for: "quorum", host: "b" }]);
   t.notOk(waitsOf(vmOf(null, "ok"), ["a", "b"]));
@@ -102,6 +105,8 @@ await t.test("a lasting wait is named, and the steps of a failover are not", asy
   t.notOk(waitsOf(vmOf("b", "ok"), ["a"], 500_000));
   t.notOk(waitsOf(vmOf("b", "ok"), ["b"]));
   t.notOk(waitsOf(vmOf("b", "ok"), ["a", "b"]));
+  events.push(asRunEvent({ at: 0, source: "switch s1", what: "announce", state: "accepted" }));
+  t.notOk(waitsOf(vmOf("b", "ok"), ["a"]), "a site with a path to a slow guest is not lost");
   const stages = { detectMs: null, arbitrateMs: null, startMs: null, serveMs: 400 };
   t.equal(
     stagesText(incident(0, { stages, waits: [{ for: "quorum", host: "b" }] })),
