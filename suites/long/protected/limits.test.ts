@@ -61,8 +61,11 @@ const TRIPS = {
   besideDatabase: { write: 3, read: 0 },
   afterFailover: { write: 15, read: 4 },
 } as const;
-/** At 30 ms, 3 round trips leave a slow machine ample room, and 15 alone miss the objective. */
-const QUESTION = "--rtt 30ms --objective requestp50<440ms";
+/**
+ * At 30 ms, 3 round trips leave a slow machine room. A count is settled to within a tenth, so that
+ * of 15 may begin at 13, and those alone miss the objective.
+ */
+const QUESTION = "--rtt 30ms --objective requestp50<380ms";
 
 for (const [name, loops, flags] of [
   ["on an idle machine", 0, ""],
