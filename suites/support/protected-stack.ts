@@ -1,6 +1,6 @@
 /** A user's project with a protected service, driven by the commands of the guide. */
 import { randomBytes } from "node:crypto";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import pg from "pg";
@@ -99,7 +99,8 @@ export async function withProtected(
   flags = "",
 ): Promise<void> {
   const stack = new ProtectedStack(folder);
-  t.match(await stack.init(flags), /protected\s+copy\s+starts\s+empty/);
+  const data = existsSync(join(folder, "faultline.yml")) ? "keeps its data" : "starts empty";
+  t.match((await stack.init(flags)).replaceAll(/\s+/g, " "), `protected copy ${data}`);
   try {
     await stack.compose("build controller");
     await use(stack);
