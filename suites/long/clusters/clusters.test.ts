@@ -51,7 +51,10 @@ await t.test("two clusters stand side by side, and Ctrl-C ends one of them", asy
   const { exitCode, stderr } = await start("status");
   t.equal(exitCode, 3);
   t.match(stderr, /several clusters run: one, two\nhint: .*--cluster/);
-  t.match((await start("status", "--cluster", "one")).stdout, /host a +in sync \(pre-elected\)/);
+  t.match(
+    (await start("status", "--cluster", "one")).stdout,
+    /host a +in sync \(pre-elected to continue\)/,
+  );
   one.running.kill("SIGINT");
   t.equal((await one.running).exitCode, 130);
   isGone(t, one.cluster);
