@@ -35,7 +35,8 @@ export function describeCost({ cost, decision }: Curve, sweep: Sweep): string {
   const link = isShown ? `, and the link's bandwidth ${time(bandwidthMs)}` : "";
   const adds = `${describeAsGiven(cost.rttMs, sweep)} adds ${amount}${link}.`;
   if (budgetMs === null) return adds;
-  if (budgetMs <= 0) return `${adds} That alone misses the objective.`;
+  if (budgetMs <= 0)
+    return decision?.answer === "undecided" ? adds : `${adds} That alone misses the objective.`;
   const subject = sweep.objectives.length > 1 ? `The ${nameOf(metric)} objective` : "The objective";
   const there = askedRtt(sweep) === null ? " there" : "";
   const isTypedFlush = sweep.flushes !== undefined && sweep.basis?.slowSoftwareMs === undefined;

@@ -4,6 +4,7 @@ import { decide } from "../../../../chaos/uses/distance/decision/decision.ts";
 import { findingsOf } from "../../../../chaos/uses/distance/decision/findings.ts";
 import { objectivesOf } from "../../../../chaos/uses/distance/question/settings.ts";
 import { forkRandom } from "../../../../harness/workload/random/forked-random.ts";
+import { describeCost } from "../../../../reports/limits/cost.ts";
 import { reasonsOf } from "../../../../reports/limits/direct-answer.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { MEASURED, point, sweepOf } from "./support.ts";
@@ -166,4 +167,17 @@ await t.test("a busy machine casts no doubt on a miss by the known parts alone",
   const busy = { ...clean, isPlain: false, writesMs, overload: ["busy"] };
   t.has(decide(busy, P99, stating(6)), { answer: "no", estimate: { low: 16 } });
   t.has(decide(busy, P99, stating(4)), { doubt: "busy" });
+});
+
+await t.test("only a no says that the distance alone misses", async (t) => {
+  const { sweep, curves } = findingsOf(
+    sweepOf([measuredOn(2, 16)], { bed: "local", given: "rtt", rttsMs: [16], basis: stating(4) }),
+    P99,
+  );
+  for (const curve of curves) {
+    t.match(describeCost(curve, sweep), /adds 16 ms to each write\. That alone misses/);
+    const decision = curve.decision && { ...curve.decision, answer: "undecided" as const };
+    t.match(describeCost({ ...curve, decision }, sweep), /adds 16 ms to each write\.$/);
+  }
+  t.equal(curves.length, 1);
 });
