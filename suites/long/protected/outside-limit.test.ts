@@ -16,6 +16,8 @@ const options = { skip, timeout: 900_000 };
 t.setTimeout(options.timeout);
 
 const BOUND_MS = 500;
+/** The p95 is the median of the slow tenth, which a few busy seconds must not decide. */
+const SAMPLES = 400;
 const LINE = `limits --guest ./compose.yml#db --workload ./requests.http --distance 150mi --objective requestp95<${BOUND_MS}ms`;
 /** Every tenth write takes 20 more statements, as with a cache miss. */
 const WITH_MISSES = `let writes = 0;
@@ -49,7 +51,7 @@ async function p95AfterFailover(stack: ProtectedStack, miles: number): Promise<n
   };
   await eventually(sign);
   const timesMs: number[] = [];
-  while (timesMs.length < 100) timesMs.push(await sign());
+  while (timesMs.length < SAMPLES) timesMs.push(await sign());
   return quantile(timesMs, 0.95);
 }
 
