@@ -31,7 +31,7 @@ const STALLS_MAX = 5;
 
 /** @throws HarnessError NO_QUEUE, BUILD_MISMATCH, BAD_SCENARIO, SERVER_NOT_FOUND */
 export async function runWorker(options: WorkerOptions, place: Place): Promise<void> {
-  const { queue, jobs, system = OWN_SYSTEMS, onProgress } = options;
+  const { queue, jobs, system = OWN_SYSTEMS } = options;
   const systems = await loadSystems(system, place);
   const lanes = lanesOf(systems).map(laneName);
   const server = await QueueServer.connect(queue, { role: "worker", threads: jobs, lanes });
@@ -41,8 +41,6 @@ export async function runWorker(options: WorkerOptions, place: Place): Promise<v
       const hint = "Install the same version of Faultline on every machine.";
       throw new HarnessError("BUILD_MISMATCH", refusal, { hint });
     }
-    const names = [...systems.keys()].join(", ");
-    onProgress(`worker of build ${server.build} on ${server.address} for ${names}`);
     await serve(server, systems, options, place);
   } finally {
     await server.close();
@@ -85,6 +83,7 @@ async function serve(
       (job) => runner.run(job, () => onProgress(`running ${job.name}`)),
       {
         ...server.options,
+        autorun: false,
         concurrency: lane.isReal ? 1 : jobs,
         lockDuration: lockTimeout,
         stalledInterval: Math.ceil(lockTimeout / 2),
@@ -95,6 +94,16 @@ async function serve(
       .on("failed", (job, { message }) => warn(`${job?.name ?? "a job"} failed: ${message}`))
       .on("error", ({ message }) => warn(`queue: ${message}`)),
   );
+  // BullMQ gives up a connection whose first attempt fails, and then never takes a job.
+  try {
+    await server.reply(Promise.all(workers.map((worker) => worker.waitUntilReady())));
+  } catch (error: unknown) {
+    await Promise.allSettled([runner.close(), ...workers.map((worker) => worker.close(true))]);
+    throw error;
+  }
+  const names = [...systems.keys()].join(", ");
+  onProgress(`worker of build ${server.build} on ${server.address} for ${names}`);
+  for (const worker of workers) worker.run().catch((error: unknown) => warn(String(error)));
   // Only warn once running, or one command from a modified checkout would stop all workers.
   const check = (members: readonly Member[]): void => {
     const refusal = refusalOf(members, server.build);

@@ -5,6 +5,7 @@
  * no faults.
  */
 import { readFileSync, rmSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
 import t from "tap";
@@ -58,6 +59,22 @@ await t.test(
     t.match(await campaign.ended, { exitCode: 0, stdout: /4 of 4/ });
   },
 );
+
+await t.test("a worker that loses the server as it starts ends", { ...NEEDS_REDIS }, async (t) => {
+  const { redis, run } = await setUp(t);
+  // Only the first connection gets through. Each lane needs one more.
+  const proxy = createServer((client) => {
+    proxy.close();
+    const upstream = connect(redis.port, "127.0.0.1");
+    for (const socket of [client, upstream]) socket.on("error", () => undefined);
+    client.pipe(upstream).pipe(client);
+  });
+  proxy.maxConnections = 1;
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  const url = new URL(redis.url);
+  url.port = String((proxy.address() as AddressInfo).port);
+  t.match(await run(`worker --queue ${url.href}`).ended, { exitCode: 3, stderr: /NO_QUEUE/ });
+});
 
 await t.test("one worker serves campaigns of different levels", { ...NEEDS_REDIS }, async (t) => {
   const { redis, run, worker, totals } = await setUp(t);
