@@ -2,7 +2,7 @@
 import t from "tap";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
-import { ProtectedStack } from "../../support/protected-stack.ts";
+import { eventually, ProtectedStack } from "../../support/protected-stack.ts";
 
 const options = { skip, timeout: 900_000 };
 t.setTimeout(options.timeout);
@@ -32,7 +32,11 @@ await t.test("a stack of 100 services starts", options, async (t) => {
     // Starting the 100 idle containers that stand for the members would starve two cores.
     await stack.compose("up -d --wait --wait-timeout 600 controller switch-a switch-b");
     await stack.redundant();
-    t.match((await stack.faultline("status")).replaceAll(/\s+/g, " "), "100 of 100 up");
+    // A worker that starts before the store exits, and must then run for a while to count as up.
+    const count = await eventually(async () =>
+      /100 of 100 up/.exec(await stack.faultline("status")),
+    );
+    t.equal(count[0], "100 of 100 up");
   } finally {
     await stack.compose("down -v -t 0");
   }
